@@ -12,6 +12,7 @@ import type { ServiceKey } from "./objects.ts"
  * - `assignments`: the current or last addresses of each Service.
  * - `retention`: how long a released address is retained for its Service.
  * - `displaced`: the addresses that Services have lost with their range, in the lines of `assignments`.
+ * - `claims`: see `stored-claims.ts`.
  * - `history`: see `address-history.ts`.
  * - `version`: absent or 1. A release that changes the meaning of the above raises it, and earlier ones then do not write.
  */

@@ -10,6 +10,8 @@ export const reservationsAnnotation = `${apiGroup}/reservations`
 
 /** Each entry is looked for in all ranges of its pool. */
 const maxEntries = 5_000
+/** Each decision about an address looks at all Services that it is reserved for. */
+const maxSharers = 100
 
 /** The parts of a pool that its reservations depend on. `text` is the annotation's value. */
 interface ReservingPool {
@@ -25,8 +27,8 @@ interface SkippedReservation {
   readonly text: string
 }
 
-/** The Service that each address of a pool is reserved for. */
-export type PoolReservations = ReadonlyMap<Ip, ServiceKey>
+/** The Services that each address of a pool is reserved for. Several must share it. */
+export type PoolReservations = ReadonlyMap<Ip, readonly ServiceKey[]>
 
 export interface Reservations {
   /** Only the pools that have any. */
@@ -37,13 +39,13 @@ export interface Reservations {
 export const splitReservations = (text: string): readonly string[] =>
   text.split(/[,\n]/).flatMap((entry) => entry.trim() || [])
 
-/** Reads the reservations of all pools. Of two entries for one address, or for one family of a Service, the first holds. */
+/** Reads the reservations of all pools. Of two entries for one family of a Service, the first holds. */
 export function readReservations(pools: readonly ReservingPool[]): Reservations {
-  const byPool = new Map<string, Map<Ip, ServiceKey>>()
+  const byPool = new Map<string, Map<Ip, ServiceKey[]>>()
   const skipped: SkippedReservation[] = []
   const reserved = new Map<string, Ip>()
   for (const pool of pools) {
-    const owners = new Map<Ip, ServiceKey>()
+    const owners = new Map<Ip, ServiceKey[]>()
     const skip = (entry: string, cause: string) =>
       skipped.push({
         pool: pool.name,
@@ -57,14 +59,17 @@ export function readReservations(pools: readonly ReservingPool[]): Reservations 
         skip(entry, "is not of the form NAMESPACE/NAME=ADDRESS")
         continue
       }
+      const sharers = owners.get(address) ?? []
       const slot = `${key} ${getIpFamily(address)}`
       const cause =
         checkRange(pool, address) ??
-        (owners.has(address) ? `repeats an address that is reserved for ${owners.get(address)}` : undefined) ??
+        (sharers.length === maxSharers
+          ? `repeats an address that is reserved for ${maxSharers} Services`
+          : undefined) ??
         (reserved.has(slot) ? `repeats a Service for which ${reserved.get(slot)} is reserved` : undefined)
       if (cause !== undefined) skip(entry, cause)
       else {
-        owners.set(address, key)
+        owners.set(address, [...sharers, key])
         reserved.set(slot, address)
       }
     }

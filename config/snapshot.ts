@@ -2,7 +2,8 @@ import type { IpFamily, Ip } from "../protocols/ip.ts"
 import type { AddressRange } from "../protocols/ip-range.ts"
 import type { Prefix } from "../protocols/prefix.ts"
 import type { ElectionPolicy } from "./election-policy.ts"
-import type { BFDProfileSpec, LabelSelector, ServiceKey } from "./objects.ts"
+import type { BFDProfileSpec, LabelSelector } from "./objects.ts"
+import type { PoolReservations } from "./reservations.ts"
 import type { SecretText } from "./secret-text.ts"
 
 /** A validated, immutable configuration. */
@@ -22,8 +23,8 @@ export interface Pool {
   readonly avoidBuggyIPs: boolean
   /** The addresses that are never newly assigned, from `troupe.dev/exclude`. Absent if there are none. */
   readonly excluded?: readonly Prefix[]
-  /** The Service that each address is reserved for, from `troupe.dev/reservations`. Absent if there are none. */
-  readonly reservations?: ReadonlyMap<Ip, ServiceKey>
+  /** From `troupe.dev/reservations`. Absent if there are none. */
+  readonly reservations?: PoolReservations
   /** Set if Services may request additional addresses, from `troupe.dev/allow-additional-ips`. */
   readonly allowsAdditional?: true
   /** The network bits that all ranges of a family share, for each family that `troupe.dev/keep-host-bits` names. */

@@ -3,7 +3,7 @@ import { quoteText } from "../common/plain-text.ts"
 import type { ParsedService } from "../config/objects.ts"
 import { validateName } from "../config/name-syntax.ts"
 import { hostnameAnnotation } from "../decisions/address-source/demand.ts"
-import { legacyAnnotationPrefix, parseCurrentAddresses } from "../decisions/allocation/request.ts"
+import { legacyAnnotationPrefix, parseCurrentAddresses, poolAnnotation } from "../decisions/allocation/request.ts"
 import { parseIp } from "../protocols/ip.ts"
 
 const names = ["loadBalancerIPs", "address-pool", "allow-shared-ip", "ip-allocated-from-pool"]
@@ -32,6 +32,13 @@ export function findAnnotationWarnings(service: ParsedService, prefix = "metallb
     ...misspelt
       .slice(0, 5)
       .map((key) => `the annotation ${quoteText(key)} is unknown and has no effect${suggestAnnotation(key, prefix)}`),
+    ...names.flatMap((name) => {
+      const [key, old] = [`metallb.io/${name}`, `${legacyAnnotationPrefix}/${name}`]
+      const isOverridden = key in annotations && old in annotations && annotations[key] !== annotations[old]
+      return isOverridden && key !== poolAnnotation
+        ? `the annotation "${old}" has no effect, because "${key}" overrides it. Remove one of them`
+        : []
+    }),
     ...misplaced.map((key) => `the label ${quoteText(key)} has no effect. It must be an annotation`),
     ...findForeignRequests(service)
       .slice(0, 5)

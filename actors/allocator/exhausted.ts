@@ -38,6 +38,6 @@ export function invalidateExhaustedPools(state: State, pool?: string): void {
 /** Returns a "pool exhausted" response if the pool is known to be full. Undefined means that the pool's actor must decide. */
 export function findCachedRefusal(exhausted: ReadonlySet<string>, request: PoolRequest): PoolResponse | undefined {
   // A Service with a sharing key can still get an address from a full pool, by sharing it with another Service.
-  if (request.kind !== "take" || request.terms.sharing !== "" || !exhausted.has(request.pool)) return undefined
+  if (request.kind !== "find" || request.terms.sharing !== "" || !exhausted.has(request.pool)) return undefined
   return { ok: false, error: { kind: "pool-exhausted", pool: request.pool, wanted: request.families, free: [] } }
 }

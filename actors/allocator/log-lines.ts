@@ -1,6 +1,6 @@
 import type { LogSeverity } from "../../common/log.ts"
 import { type AllocationReason, describeRefusal, describeAllocationReason } from "../../decisions/allocation/reasons.ts"
-import type { PendingEvent } from "../../decisions/allocation/outcome.ts"
+import type { PendingEvent } from "../../decisions/allocation/events.ts"
 
 interface LogLine {
   readonly level: LogSeverity

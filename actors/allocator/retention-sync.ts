@@ -8,8 +8,9 @@ import {
   type ParsedRecords,
   retentionConfigMap,
 } from "../../config/address-records.ts"
-import type { ConfigMapData, ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
+import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
+import { parseStoredClaims } from "../../config/stored-claims.ts"
 import { formatStoredRecords } from "../../decisions/allocation/stored-records.ts"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import type { RetentionTable } from "../../decisions/allocation/retention-table.ts"
@@ -148,14 +149,9 @@ export class RetentionStore {
     const isIntact = data?.["assignments"] !== undefined && damagedLines.length === 0
     // Deleting a line cancels its claim. That is not so if the ConfigMap is damaged or deleted, or the line only unknown.
     const mentioned = new Set(unknown.map(({ key }) => key))
-    const base = [...parseAddressRecords(before?.["assignments"] ?? "").records].filter(
-      ([key]) => records.has(key) || (isIntact && !mentioned.has(key)),
-    )
-    table.merge(new Map(base), records, nowMs, this.#hasRead || !this.#describesCluster(records))
-    if (isIntact) {
-      const readDisplaced = (from: ConfigMapData | undefined) => parseAddressRecords(from?.["displaced"] ?? "").records
-      table.mergeDisplaced(readDisplaced(before), readDisplaced(data), nowMs)
-    }
+    const claims = parseStoredClaims(data)
+    const base = [...parseStoredClaims(before)].filter(([key]) => records.has(key) || (isIntact && !mentioned.has(key)))
+    table.merge(new Map(base), claims, nowMs, this.#hasRead || !this.#describesCluster(records))
     table.history.merge(parseAddressHistory(data?.["history"] ?? "").tenures)
     table.history.endMissing((key) => this.#cluster.findService(key) !== undefined, nowMs)
     this.#unknown = unknown
@@ -197,7 +193,7 @@ export class RetentionStore {
     const data = formatStoredRecords(table, stored, this.#unknown)
     // A backup tool skips a ConfigMap that exists, so there is none until it has something to say. That includes `0s`, so that
     // `troupe addresses import` can refuse.
-    const isNeeded = stored !== undefined || table.records.size > 0 || table.retentionMs === 0
+    const isNeeded = stored !== undefined || table.claims.size > 0 || table.retentionMs === 0
     if (isNeeded && !isNewerFormat(stored) && !isDeepStrictEqual(data, stored)) {
       // The write fails if another writer has changed the ConfigMap. The next read then merges that writer's changes.
       const version = this.#stored === undefined ? await this.#create() : ok(this.#stored.resourceVersion)

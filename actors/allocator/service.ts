@@ -10,6 +10,7 @@ import {
   type AllocationRequest,
   type PoolResponse,
   applyGrant,
+  isAssigning,
   type ServiceAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
 import { reconcileAllocation } from "../../decisions/allocation/decide.ts"
@@ -35,7 +36,8 @@ import type {
   ServiceReconcileResult,
   StatusWriterMessage,
 } from "./messages.ts"
-import type { AllocationVerdict, PendingEvent } from "../../decisions/allocation/outcome.ts"
+import type { PendingEvent } from "../../decisions/allocation/events.ts"
+import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import { type Assignment, releasesAddress } from "../../decisions/allocation/sharing.ts"
 import {
   getRequestedIps,
@@ -45,7 +47,7 @@ import {
   poolAnnotation,
 } from "../../decisions/allocation/request.ts"
 import { abandonedEvent, addRemoval, isAbandoned, type Removals } from "../../decisions/allocation/removals.ts"
-import { findPools } from "../../decisions/allocation/assign.ts"
+import { groupKept } from "../../decisions/allocation/may-have.ts"
 
 /** The timeout for requests to a pool actor or the status writer actor. Both reply without I/O, so a timeout means a failure. */
 const requestTimeoutMs = 10_000
@@ -178,8 +180,8 @@ async function adopt(
 ): Promise<Reconciled> {
   // After a restart, this actor knows no addresses, so read them from the Service's status.
   const wanted = state.assignment ?? readAssignment(observed.effective)
-  const byPool = wanted && findPools(observed.effective, pools.definitions, wanted.addresses)
-  if (wanted === undefined || !byPool?.ok) {
+  const byPool = wanted && groupKept(observed.effective, pools.definitions, wanted.addresses)
+  if (wanted === undefined || byPool === undefined) {
     // `isCertain` means that this actor knows every address that the pools have allocated to the Service.
     // The actor now forgets the Service's addresses without releasing them.
     // So it stays certain only if it had no addresses to forget.
@@ -190,7 +192,7 @@ async function adopt(
 
   const { terms } = wanted
   const adopted = new Map<string, readonly Ip[]>()
-  for (const [{ name }, addresses] of byPool.value) {
+  for (const [{ name }, addresses] of byPool) {
     const reply = await context.ask<PoolMessage, PoolReply>(
       getPoolRef(pools, name),
       (replyTo) => ({ kind: "mark-in-use", sharing: terms, addresses, replyTo }),
@@ -274,20 +276,22 @@ function countRemovals(
   return next
 }
 
-/**
- * Rejects an allocation request in advance if its IPAddressPool is known to be full. Returns undefined if the pool must
- * be asked.
- */
-const findCachedResponse = (
+/** Answers a request without its pool, if the pool is known to be full or the Service has just these addresses. */
+function findCachedResponse(
   { isCertain, assignment }: ServiceState,
   request: AllocationRequest,
   { exhausted }: PoolDirectory,
-) =>
-  // If the requested pool is known to be full, reject the allocation request without asking the pool.
-  // Still ask if the Service may already have an address there, because even a full pool lets it keep that address.
-  request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
-    ? findCachedRefusal(exhausted, request)
-    : undefined
+): PoolResponse | undefined {
+  if (request.kind === "release" || !isCertain) return undefined
+  // Even a full pool lets a Service choose the address that it has there.
+  if (!assignment?.byPool.has(request.pool)) return findCachedRefusal(exhausted, request)
+  if (request.kind !== "assign" || !isDeepStrictEqual(assignment.terms, request.terms)) return undefined
+  const { pool, addresses, otherPools = [], held = addresses } = request
+  const isSame =
+    isDeepStrictEqual(assignment.byPool.get(pool), addresses) &&
+    assignment.byPool.keys().every((name) => name === pool || otherPools.includes(name))
+  return isSame && addresses.every((ip) => held.includes(ip)) ? { ok: true, value: addresses } : undefined
+}
 
 /** Returns true if reconciling a Service may have freed an address or a port. */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
@@ -309,7 +313,7 @@ async function sendRequest(
   )
   if (!reply.ok || reply.value.kind === "not-ready") return undefined
   const { response } = reply.value
-  if (!response.ok || request.dryRun) return { state, response }
+  if (!response.ok || !isAssigning(request)) return { state, response }
   const assignment = applyGrant(state.assignment, request, response.value)
   return { state: replaceAssignment(state, assignment, pools, context), response }
 }

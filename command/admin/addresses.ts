@@ -125,10 +125,10 @@ async function readRecords(store: ConfigMapStore) {
   return { stored: result.value, records: new Map(records), unknown }
 }
 
-/** Empties the history if the ConfigMap would be too large. A running controller writes back as much as fits. */
+/** Empties the history and the lesser claims if the ConfigMap would be too large. A running controller writes back as much as fits. */
 function makeRoom(data: ConfigMapData): ConfigMapData {
   const bytes = Object.values(data).reduce((sum, { length }) => sum + length, 0)
-  return bytes > maxStoredBytes ? { ...data, history: "" } : data
+  return bytes > maxStoredBytes ? { ...data, history: "", claims: "" } : data
 }
 
 async function listAssignments(cluster: ApiClient): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {

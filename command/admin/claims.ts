@@ -4,6 +4,8 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseAddressHistory, type Tenure } from "../../config/address-history.ts"
 import { parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
+import { parseStoredClaims } from "../../config/stored-claims.ts"
+import { parseService } from "../../kubernetes/client/watch/parse/service.ts"
 import { ClaimTable } from "../../decisions/allocation/claim-table.ts"
 import { historyMs } from "../../decisions/allocation/tenure-log.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -16,11 +18,15 @@ export const findRecords = (objects: ObjectSet | undefined, namespace: string) =
 /** Returns the claims as the controller would load them from the records among these objects. */
 export function loadClaims(objects: ObjectSet | undefined, namespace: string, nowMs: number): ClaimTable {
   const stored = asStringMap(findRecords(objects, namespace)?.["data"])
-  // `troupe addresses import` stores no retention period, so assume the controller's default of 7 days.
-  const { assignments = "", displaced = "", retention = assignments === "" ? "0" : "168h" } = stored
-  const claims = new ClaimTable(parseDurationMs(retention) ?? 0, retention !== "0s")
-  claims.retention.merge(new Map(), parseAddressRecords(assignments).records, nowMs)
-  claims.retention.mergeDisplaced(new Map(), parseAddressRecords(displaced).records, nowMs)
+  // Without the key, assume the controller's default of 7 days. It writes `0s` if it keeps no records.
+  const claims = new ClaimTable(parseDurationMs(stored["retention"] ?? "168h") ?? 0)
+  claims.retention.merge(new Map(), parseStoredClaims(stored), nowMs)
+  // A displaced claim binds only while its Service exists.
+  for (const key of parseAddressRecords(stored["displaced"] ?? "").records.keys()) {
+    const [serviceNamespace = "", name = ""] = key.split("/")
+    const service = objects?.get(toObjectKey({ kind: "Service", namespace: serviceNamespace, name }))
+    claims.retention.observe(key, service && parseService(service))
+  }
   return claims
 }
 

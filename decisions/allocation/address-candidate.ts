@@ -40,13 +40,21 @@ export interface AddressCandidate {
  * all of these. An external IP only breaks a tie, because any tenant can list one.
  */
 export function compareCandidates(key: ServiceKey, a: AddressCandidate, b: AddressCandidate): number {
+  const [first, second] = [a, b].map(({ retention }) => retention && getNamespace(retention.service))
   const rank = ({ use, retention }: AddressCandidate): readonly number[] => {
     const isHost = Number(use !== undefined && use.kind !== "external-ip")
     if (retention === undefined) return [isHost, 0, 1, Number(use !== undefined), 0]
-    const { service, count, peak = count, releasedAtMs, isAwaited = false } = retention
+    const { service, count, peak, releasedAtMs, isAwaited = false } = retention
     if (service === key) return [isHost, 0, 0, 0, 0]
+    if (first === second) return [isHost, Number(isAwaited), 2, 0, releasedAtMs]
     const isOwn = getNamespace(service) === getNamespace(key)
-    return [isHost, Number(isAwaited), (count > peak ? 2 : 4) + Number(!isOwn), isOwn ? 0 : -count, releasedAtMs]
+    return [
+      isHost,
+      Number(isAwaited),
+      (peak && count > peak ? 2 : 4) + Number(!isOwn),
+      isOwn ? 0 : -count,
+      releasedAtMs,
+    ]
   }
   const others = rank(b)
   return rank(a).reduce((order, value, i) => order || value - (others[i] ?? 0), 0)

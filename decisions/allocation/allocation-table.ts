@@ -21,11 +21,8 @@ export type PoolRequest = AssignOptions & {
   readonly otherPools?: readonly string[]
 } & (
     | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
-    /**
-     * Assigns the lowest free address of each listed IP family, or fails if a family has none.
-     * `keep` lists existing addresses to retain.
-     */
-    | { readonly kind: "take"; readonly families: readonly IpFamily[]; readonly keep: readonly Ip[] }
+    /** Finds the lowest free address of each family apart from `skip`, and assigns nothing. */
+    | { readonly kind: "find"; readonly families: readonly IpFamily[]; readonly skip: readonly Ip[] }
   )
 
 /** A pool's response to an allocation request: the addresses that the Service now holds in the pool, or why the pool refused. */
@@ -36,11 +33,13 @@ export interface ServiceAssignment extends Assignment {
   readonly byPool: ReadonlyMap<string, readonly Ip[]>
 }
 
+export const isAssigning = (request: PoolRequest): boolean => request.kind === "assign" && !request.dryRun
+
 /** Handles a request to assign addresses from one pool, and returns the addresses or the reason for the refusal. */
 export function handlePoolRequest(allocator: PoolAllocator, request: PoolRequest): PoolResponse {
   return request.kind === "assign"
     ? allocator.assign(request.terms, request.addresses, request)
-    : allocator.take(request.terms, request.families, request.keep, request)
+    : allocator.find(request.terms, request.families, request.skip)
 }
 
 /** Builds the requests that give a Service exactly these addresses. There are none if an address is in no pool. */
@@ -87,7 +86,7 @@ export class AllocationTable {
     const allocator = this.#allocators.get(request.pool)
     if (allocator === undefined) return err({ kind: "pool-unknown", pool: request.pool })
     const response = handlePoolRequest(allocator, request)
-    if (!response.ok || request.dryRun) return response
+    if (!response.ok || !isAssigning(request)) return response
     const { key } = request.terms
     const before = this.#assignments.get(key)
     const after = applyGrant(before, request, response.value)

@@ -1,3 +1,4 @@
+import { memoize } from "../../common/collections.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type AddressRange, getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
@@ -35,3 +36,18 @@ export function countPoolCapacity(pool: Pick<Pool, "blocks" | "excluded" | "avoi
 }
 
 const countBuggyBelow = (number: bigint): bigint => (number + 255n) / 256n + number / 256n
+
+/** A setting of a pool that takes addresses out of its ranges. */
+export type PoolFilter = "avoidBuggyIPs" | "exclude"
+
+/** Returns the settings that take addresses from each family of the pool. */
+export const listFilters = memoize((pool: Pool): Record<IpFamily, readonly PoolFilter[]> => {
+  const { blocks, avoidBuggyIPs } = pool
+  const [left, unexcluded] = [countPoolCapacity(pool), countPoolCapacity({ blocks, avoidBuggyIPs })]
+  const isAvoiding = countPoolCapacity({ ...pool, avoidBuggyIPs: false }).ipv4 > left.ipv4
+  const listExclusion = (family: IpFamily) => (unexcluded[family] > left[family] ? (["exclude"] as const) : [])
+  return {
+    ipv4: [...(isAvoiding ? (["avoidBuggyIPs"] as const) : []), ...listExclusion("ipv4")],
+    ipv6: listExclusion("ipv6"),
+  }
+})

@@ -8,7 +8,9 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { AddressClaims, PoolClaims } from "./address-candidate.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
 import { type AddressesInUse, type AddressUse, isOwnUse } from "./addresses-in-use.ts"
-import { claimMs, graceMs, type OwnClaim, restoreQuietMs } from "./claim.ts"
+import { graceMs, noteWaitMs, type OwnClaim, restoreQuietMs } from "./claim.ts"
+import { checkPoolAccess } from "./compatibility.ts"
+import { checkRules } from "./may-have.ts"
 import { readNote } from "./note.ts"
 import type { AllocationHints, AllocationVerdict } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
@@ -21,10 +23,18 @@ import {
   needsRenumbering,
   resolveRequest,
 } from "./renumber.ts"
-import { parseCurrentAddresses, getSharingConstraints, requestsMove } from "./request.ts"
-import { listReserved } from "./reserved.ts"
+import {
+  parseCurrentAddresses,
+  getSharingConstraints,
+  getRequestedIps,
+  poolAnnotation,
+  requestsMove,
+} from "./request.ts"
+import { isReservedFor, listReserved } from "./reserved.ts"
 import { RetentionTable } from "./retention-table.ts"
-import { isTentative } from "./tentative.ts"
+import { isSlip } from "./slip.ts"
+import { listBlockers, WaitGraph } from "./wait-graph.ts"
+import { followChoice, type Tentative } from "./tentative.ts"
 import { type Assignment, checkSharing, releasesAddress } from "./sharing.ts"
 
 type Pools = ReadonlyMap<string, Pool>
@@ -37,7 +47,7 @@ const useKinds: readonly AddressUse["kind"][] = ["router", "host", "api-server",
  */
 export class ClaimTable {
   readonly retention: RetentionTable
-  readonly #tentative = new Set<ServiceKey>()
+  readonly #tentative = new Map<ServiceKey, Tentative>()
   readonly #changed = new Set<Ip>()
   readonly #usesBySource = new Map<string, AddressesInUse>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
@@ -49,14 +59,17 @@ export class ClaimTable {
   readonly #strandedAt = new Map<ServiceKey, number>()
   /** The volatile pools of the configuration before the current one. */
   #formerPools: readonly Pool[] = []
+  readonly #waits = new WaitGraph()
+  #hasNews = false
   #restoreEndMs = 0
   /** The Services that the running restore has created, and how long each waits for its end at most. */
   readonly #restored = new Map<ServiceKey, number>()
-  readonly #readsNotes: boolean
 
-  constructor(retentionMs: number, readsNotes = retentionMs > 0) {
-    this.#readsNotes = readsNotes
-    this.retention = new RetentionTable(retentionMs, (address) => this.#changed.add(address))
+  constructor(retentionMs: number) {
+    this.retention = new RetentionTable(retentionMs, (address, isNews) => {
+      this.#changed.add(address)
+      this.#hasNews ||= isNews
+    })
   }
 
   /**
@@ -100,10 +113,12 @@ export class ClaimTable {
    * Holds the addresses that a Service's status may show, and those to which it is being renumbered, unless they are assigned
    * to it. Of two Services with one host part, the first wins. Returns true if the call frees an address or a port.
    */
-  hold(service: ParsedService, shown: readonly Ip[], assigned: readonly Ip[], pools: Pools): boolean {
+  hold(service: ParsedService, shown: readonly Ip[], assigned: readonly Ip[]): boolean {
     if (shown.every((ip) => assigned.includes(ip))) return this.unhold(service.key)
     const terms = getSharingConstraints(service)
-    const next = listReplacements(service, pools).filter((ip) => !checkSharing(terms, ip, this.#holders.get(ip) ?? []))
+    const next = listReplacements(service, this.retention.pools).filter(
+      (ip) => !checkSharing(terms, ip, this.#holders.get(ip) ?? []),
+    )
     const addresses = [...new Set([...shown, ...next])].filter((ip) => !assigned.includes(ip))
     return this.#setHeld(terms.key, { terms, addresses })
   }
@@ -128,111 +143,151 @@ export class ClaimTable {
 
   /** Call it for each new version of a Service, so that a restore is noticed before any of its Services is decided. */
   observe(service: ParsedService, nowMs: number): void {
+    this.retention.observe(service.key, service)
     if (nowMs >= this.#restoreEndMs) this.#restored.clear()
     if (this.#readNote(service) === undefined) return
-    this.#restored.set(service.key, (service.createdAtMs ?? 0) + claimMs)
+    this.#restored.set(service.key, (service.createdAtMs ?? 0) + noteWaitMs)
     this.#restoreEndMs = Math.max(this.#restoreEndMs, Math.min(service.createdAtMs ?? 0, nowMs) + restoreQuietMs)
   }
 
   /** Records the decision for a Service, whose status does not show it yet. */
-  record(service: ParsedService, verdict: AllocationVerdict, pools: Pools, nowMs: number): void {
+  record(service: ParsedService, verdict: AllocationVerdict, nowMs: number): void {
+    const { key } = service
+    const { pools } = this.retention
     const { decision, reasons } = verdict
-    const before = this.#tentative.delete(service.key)
-      ? "tentative"
-      : this.retention.records.has(service.key)
-        ? "known"
-        : "new"
-    if (isTentative(service, verdict, before)) this.#tentative.add(service.key)
     const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
-    this.retention.update(service, addresses, pools, nowMs)
-    if (addresses.length === 0 && reasons.some(({ kind }) => kind === "choice-taken"))
-      this.retention.drop(service.key, nowMs)
+    const noted = this.#readNote(service) ?? []
+    const isLate = noted.some((ip) => {
+      const pool = findPool(pools, [ip])
+      return pool === undefined || checkPoolAccess(pool, service) !== undefined
+    })
+    const before = this.#tentative.get(key) ?? (this.retention.claims.has(key) ? undefined : "new")
+    setOrDelete(this.#tentative, key, followChoice(before, service, verdict))
+    this.retention.update(service, addresses, nowMs, isLate ? noted : [])
+    if (before === "replacing" || reasons.some(({ kind }) => kind === "choice-taken")) this.retention.drop(key, nowMs)
+
+    const staysAnyway = addresses.length === 0 || listAdditional(service).some((ip) => ip === addresses[0])
+    const blockers = reasons.flatMap((reason) =>
+      !staysAnyway && (reason.kind === "claim-unmet" || reason.kind === "not-assigned")
+        ? listBlockers(reason.refusal)
+        : [],
+    )
     // Other Services may share a reserved address from now on.
-    const assigned = reasons.find((reason) => reason.kind === "assigned")
-    const hasNew = assigned !== undefined || reasons.some((reason) => reason.kind === "additional" && reason.isNew)
-    if (hasNew && listReserved(service.key, pools).some((ip) => addresses.includes(ip))) this.retention.hasNews = true
+    const hasNew = reasons.some(
+      (reason) => reason.kind === "assigned" || (reason.kind === "additional" && reason.isNew),
+    )
+    const isRedeemed = hasNew && addresses.some((ip) => isReservedFor(key, ip, pools))
+    if (this.#waits.set(key, blockers) || isRedeemed) this.#hasNews = true
   }
 
   /** Records that a Service is gone. Returns true if that frees an address that it held without having it assigned. */
-  remove(service: ParsedService, pools: Pools, nowMs: number): boolean {
+  remove(service: ParsedService, nowMs: number): boolean {
+    const { key } = service
     const shown = parseCurrentAddresses(service)
-    if (shown.length > 0) this.retention.update(service, shown, pools, nowMs)
-    this.retention.release(service.key, nowMs)
-    this.#strandedAt.delete(service.key)
-    this.#restored.delete(service.key)
-    this.#tentative.delete(service.key)
-    return this.unhold(service.key)
+    if (shown.length > 0) this.retention.update(service, shown, nowMs)
+    this.retention.release(key, nowMs)
+    this.#strandedAt.delete(key)
+    this.#restored.delete(key)
+    this.#waits.set(key, [])
+    this.#tentative.delete(key)
+    return this.unhold(key)
   }
 
-  /** Call it with the pools that a new configuration replaces. */
-  retirePools(pools: Pools): void {
-    this.#formerPools = [...pools.values()].filter(isVolatilePool)
+  /** Returns true once after a claim has begun or ended in a way that may help a waiting Service. */
+  takeNews(): boolean {
+    const hasNews = this.#hasNews
+    this.#hasNews = false
+    return hasNews
+  }
+
+  setPools(pools: Pools): void {
+    this.#formerPools = [...this.retention.pools.values()].filter(isVolatilePool)
+    this.retention.setPools(pools)
   }
 
   /**
    * Returns the time until which a Service keeps an address that is in no pool, or undefined if it is to be decided now. Pools must
    * not overlap, so a range is in none for a moment when its pool is renamed or split.
    */
-  findGraceEnd(service: ParsedService, pools: Pools, nowMs: number): number | undefined {
+  findGraceEnd(service: ParsedService, nowMs: number): number | undefined {
     const { key } = service
-    if (!this.#isStranded(service, pools)) return void this.#strandedAt.delete(key)
+    if (!this.#isStranded(service, nowMs)) return void this.#strandedAt.delete(key)
     const sinceMs = Math.min(this.#strandedAt.get(key) ?? nowMs, nowMs)
     this.#strandedAt.set(key, sinceMs)
     return nowMs < sinceMs + graceMs ? sinceMs + graceMs : undefined
   }
 
-  #isStranded(service: ParsedService, pools: Pools): boolean {
-    if (service.type !== "LoadBalancer" || parseCurrentAddresses(service).every((ip) => findPool(pools, [ip])))
-      return false
+  #isStranded(service: ParsedService, nowMs: number): boolean {
+    const { pools } = this.retention
+    const outside = parseCurrentAddresses(service).filter((ip) => !findPool(pools, [ip]))
+    if (service.type !== "LoadBalancer" || outside.length === 0) return false
     const isOwnVolatile = (pool: Pool) => isVolatilePool(pool) && isOwnPool(service, pool)
-    if ([...pools.values(), ...this.#formerPools].some(isOwnVolatile)) return false
-    return !needsRenumbering(service, pools) && !requestsMove(service)
+    if ([...pools.values(), ...this.#formerPools].some(isOwnVolatile) || needsRenumbering(service, pools)) return false
+    if (requestsMove(service))
+      return (
+        isSlip(service, parseCurrentAddresses(service), pools) &&
+        !getRequestedIps(service).some((ip) => findPool(pools, [ip]))
+      )
+
+    // The undo of a slip in a pool takes the range that the Service has moved to, and needs no grace.
+    const hints = this.getHints(service, nowMs)
+    const first = hints.claims?.find(({ kind }) => kind === "displaced")?.addresses
+    return first === undefined || checkRules({ service, pools, hints }, first, "displaced") !== undefined
   }
 
-  getHints(service: ParsedService, pools: Pools, nowMs: number): AllocationHints {
+  getHints(service: ParsedService, nowMs: number): AllocationHints {
+    const { key } = service
+    const { pools } = this.retention
     const noted = this.#readNote(service)
-    const endMs = (service.createdAtMs ?? 0) + claimMs
-    const claims = noted
-      ? [this.#toNotedClaim(noted, nowMs < endMs ? endMs : undefined)]
-      : this.retention.listClaims(service.key)
-    const restoreEndMs = Math.min(this.#restoreEndMs, noted ? endMs : (this.#restored.get(service.key) ?? 0))
+    const endMs = (service.createdAtMs ?? 0) + noteWaitMs
+    // A pool of the noted name shows that the restore has no pool left to create for the Service.
+    const waits = nowMs < endMs && !service.annotations[poolAnnotation]?.split(",", 2).every((name) => pools.has(name))
+    const addresses = noted?.filter((address) => !this.retention.byAddress.has(address))
+    const claims: readonly OwnClaim[] = addresses
+      ? [{ kind: "noted", addresses, ...(waits && { waitsUntilMs: endMs }) }]
+      : this.retention.listClaims(service)
+    const restoreEndMs = Math.min(this.#restoreEndMs, noted ? endMs : (this.#restored.get(key) ?? 0))
 
     const knownUses = new Map<Ip, AddressUse>()
     const requested = resolveRequest(service, pools)
-    const previous = [...claims.flatMap(({ addresses }) => addresses), ...parseCurrentAddresses(service)]
+    const previous = [...claims.flatMap((claim) => claim.addresses), ...parseCurrentAddresses(service)]
     const successors = previous.flatMap((address) => listSuccessors(service, address, pools))
-    const wanted = [...(requested.ok ? requested.value : []), ...listReserved(service.key, pools)]
-    for (const address of [...previous, ...successors, ...wanted, ...listAdditional(service)]) {
-      const use = this.#findKnownUse(address, service.key)
+    const wanted = [...previous, ...listReserved(key, pools)]
+    for (const address of [
+      ...wanted,
+      ...successors,
+      ...(requested.ok ? requested.value : []),
+      ...listAdditional(service),
+    ]) {
+      const use = this.#findKnownUse(address, key)
       if (use !== undefined && !isOwnUse(use, service)) knownUses.set(address, use)
     }
 
-    const takenChoice = this.#tentative.has(service.key)
-      ? previous.find((ip) => knownUses.get(ip)?.isWithheld)
-      : undefined
+    const takenChoice = this.#tentative.has(key) ? previous.find((ip) => knownUses.get(ip)?.isWithheld) : undefined
+    const leaving = wanted.flatMap((ip) => this.#holders.get(ip) ?? []).map((terms) => terms.key)
     return omitUndefined({
       takenChoice,
-      isUnshared: parseCurrentAddresses(service).some((ip) => this.#lacksOwner(ip, service.key, pools)) || undefined,
+      waiters: this.#waits.findWaiters(key),
+      leaving: leaving.length > 0 ? leaving : undefined,
+      isUnshared: parseCurrentAddresses(service).some((ip) => this.#lacksOwner(ip, key)) || undefined,
       claims: claims.length > 0 && takenChoice === undefined ? claims : undefined,
       restoreEndMs: nowMs < restoreEndMs ? restoreEndMs : undefined,
       knownUses: knownUses.size > 0 ? knownUses : undefined,
     })
   }
 
-  #lacksOwner(address: Ip, user: ServiceKey, pools: Pools): boolean {
-    const owner = findPool(pools, [address])?.reservations?.get(address) ?? user
-    const { retentionMs, records } = this.retention
-    return owner !== user && retentionMs > 0 && !records.get(owner)?.addresses.includes(address)
+  #lacksOwner(address: Ip, user: ServiceKey): boolean {
+    const { retention } = this
+    const owners = findPool(retention.pools, [address])?.reservations?.get(address) ?? [user]
+    return retention.retentionMs > 0 && !owners.some((key) => key === user || retention.listHeld(key).includes(address))
   }
 
   /** A record is the controller's own word, so a note counts only without one. */
   #readNote(service: ParsedService): readonly Ip[] | undefined {
-    return this.#readsNotes && !this.retention.records.has(service.key) ? readNote(service) : undefined
-  }
-
-  #toNotedClaim(noted: readonly Ip[], waitsUntilMs: number | undefined): OwnClaim {
-    const addresses = noted.filter((address) => !this.retention.byAddress.has(address))
-    return omitUndefined({ kind: "noted", addresses, waitsUntilMs })
+    const { retentionMs, claims } = this.retention
+    return retentionMs > 0 && service.type === "LoadBalancer" && !claims.has(service.key)
+      ? readNote(service)
+      : undefined
   }
 
   /** Marks all claims as changed, so that newly created pools receive the complete list. */
@@ -244,7 +299,8 @@ export class ClaimTable {
   }
 
   /** Returns the claims that changed since the last call, grouped by pool name, and clears the list of changes. */
-  takeChanges(pools: Pools): ReadonlyMap<string, PoolClaims> {
+  takeChanges(): ReadonlyMap<string, PoolClaims> {
+    const { pools } = this.retention
     const byPool = new Map<string, Map<Ip, AddressClaims>>()
     for (const address of this.#changed) this.#updateOrigins(address, pools)
     for (const address of this.#changed) {

@@ -2,17 +2,16 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /*
- * Who may have an address is a matter of claims. The strongest is to have it in use, which only the rules of sharing can join.
- * These follow, strongest first:
+ * A Service can have a claim on an address that it does not use. Strongest first:
  *
  * - reserved:  the pool's annotation names the Service.
- * - awaited:   the Service had the address in a backup, and has not got it back yet. Lasts an hour, and is then retained.
- * - displaced: the Service lost the address with its range. Lasts an hour.
- * - retained:  the Service was deleted, or has released the address.
+ * - awaited:   the Service had the address in a backup, and has not got it back yet.
+ * - displaced: the Service lost the address with its range.
+ * - retained:  the Service has left the address in any other way.
  * - noted:     a restored Service says that it had the address. Its owner can write that, so it counts against nobody.
  *
  * The first three bind: no Service with a weaker claim gets the address, whatever it requests. A retained address is only
- * avoided (`address-candidate.ts`).
+ * avoided (`address-candidate.ts`). `strength.ts` says when a claim counts for less.
  */
 const kinds = ["reserved", "awaited", "displaced", "retained", "noted"] as const
 
@@ -31,11 +30,14 @@ export interface OwnClaim {
   readonly waitsUntilMs?: number
 }
 
-/** How long an awaited or displaced Service has a binding claim. */
+/** How long an awaited or displaced Service has a binding claim, and a late pool brings a noted address back. */
 export const claimMs = 3_600_000
 
 /** How long a Service keeps an address that is in no pool. MetalLB's tests wait 30 s for the move. */
 export const graceMs = 20_000
+
+/** How long after its creation a restored Service without a record waits at most. */
+export const noteWaitMs = 300_000
 
 /** A restore counts as running for this long after it has created a Service. */
 export const restoreQuietMs = 10_000

@@ -1,8 +1,6 @@
 import type { ParsedService } from "../../config/objects.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { Ip } from "../../protocols/ip.ts"
-import { findPool } from "./pool-index.ts"
 import type { AllocationReason, AllocationRefusal } from "./reasons.ts"
 import { getRequestedPools } from "./request.ts"
 
@@ -26,13 +24,6 @@ export function checkPoolAccess(
     return { kind: "pool-incompatible", pool: name, cause: "labels", allocation }
   return undefined
 }
-
-/** Returns true if one of the addresses is in a pool that does not admit the Service. */
-export const isForOthers = (addresses: readonly Ip[], service: ServiceIdentity, pools: Pools): boolean =>
-  addresses.some((address) => {
-    const pool = findPool(pools, [address])
-    return pool !== undefined && checkPoolAccess(pool, service) !== undefined
-  })
 
 /** The pools from which a Service that names no pool can get an address, in the order in which they are tried. */
 export interface CandidatePools {
@@ -64,11 +55,13 @@ export const isPinnedTo = ({ allocation }: Pool, { namespace }: Pick<ServiceIden
 
 /** Returns true if the pool may choose an address for the Service: on its request, or automatically if it names no pool. */
 export function isEligible(pool: Pool, service: ParsedService): boolean {
-  if (checkPoolAccess(pool, service) !== undefined) return false
   const names = getRequestedPools(service)
-  if (names.length > 0) return names.includes(pool.name)
-  return pool.autoAssign && (pool.allocation === undefined || isPinnedTo(pool, service))
+  return names.length > 0 ? names.includes(pool.name) && !checkPoolAccess(pool, service) : isOffered(pool, service)
 }
+
+/** Returns true if automatic assignment may choose the pool for the Service. */
+export const isOffered = (pool: Pool, service: ParsedService): boolean =>
+  pool.autoAssign && !checkPoolAccess(pool, service) && (pool.allocation === undefined || isPinnedTo(pool, service))
 
 /** Lower positive priorities come first; zero, unset and negative ones last. Pools of equal rank are equally good. */
 export function getPriorityRank({ allocation }: Pool): number {

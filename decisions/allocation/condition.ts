@@ -50,7 +50,7 @@ export function findAssignmentRule(
   ingress: readonly string[] = service.ingress.map(({ ip }) => ip),
 ): PoolSelectionReason {
   if (getRequestedIps(service).length > 0) return "RequestedAddresses"
-  if (ingress.some((ip) => pool.reservations?.get(ip as Ip) === service.key)) return "ReservedAddress"
+  if (ingress.some((ip) => pool.reservations?.get(ip as Ip)?.includes(service.key))) return "ReservedAddress"
   const names = getRequestedPools(service)
   if (names.length > 0) return names.includes(pool.name) ? "RequestedPool" : "KeptAddress"
   if (!pool.autoAssign || checkPoolAccess(pool, service) !== undefined) return "KeptAddress"
@@ -175,6 +175,7 @@ const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
   "port-in-use": "PortTaken",
   "pool-exhausted": "PoolExhausted",
   "address-excluded": "AddressExcluded",
+  "address-barred": "AddressNotInPool",
   "address-claimed": "AddressClaimed",
   "pool-awaited": "PoolAwaited",
   "restore-running": "RestoreRunning",

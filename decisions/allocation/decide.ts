@@ -1,34 +1,33 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { listAdditional, withMainOnly } from "../../config/additional-ips.ts"
 import type { ParsedService } from "../../config/objects.ts"
-import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { withAdditional } from "./additional.ts"
-import type { AllocationTable } from "./allocation-table.ts"
-import { chooseAddresses } from "./choose.ts"
-import { checkPoolAccess } from "./compatibility.ts"
-import { getOtherFamily } from "./families.ts"
-import { keepAddresses } from "./keep.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import { chooseAdditional } from "./additional.ts"
+import { type AllocationTable, buildAssignRequests } from "./allocation-table.ts"
+import { getOtherFamily, getStackFamily, listFamilyOptions, pickFirstPerFamily, prefersDualStack } from "./families.ts"
+import { addFreeAddresses } from "./free-address.ts"
+import { type AllocationSteps, mayHave } from "./may-have.ts"
 import {
   type AllocationHints,
   type AllocationVerdict,
-  type AllocationResult,
+  addConflictWarnings,
   buildVerdict,
   type DecisionContext,
-  addNormalEvent,
-  addWarningEvent,
-  addConflictWarnings,
+  getStatusAddresses,
 } from "./outcome.ts"
-import { type AllocationReason, describeRefusal, type AllocationRefusal } from "./reasons.ts"
-import { completeFamilies } from "./redeem.ts"
-import { canAddFamily, getRequestedPools, getSharingConstraints } from "./request.ts"
-import { type AllocationSteps, type AddressGrant, withConflictChecks } from "./assign.ts"
+import { findPool } from "./pool-index.ts"
+import type { AllocationReason, StackFamily } from "./reasons.ts"
+import { addRenumbering, resolveRequest } from "./renumber.ts"
+import { canAddFamily, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
+import { findFormer, findSlipAddresses, grantFirstWish } from "./wishes.ts"
 
-/** An in-memory model of the address pools that answers allocation requests synchronously. */
-type InMemoryPoolAllocator = Pick<AllocationTable, "pools" | "handle">
+type Pools = ReadonlyMap<string, Pool>
 
 /** Chooses a Service's addresses synchronously, and records them in `table`, an in-memory model of the address pools. */
 export function decideAllocation(
   service: ParsedService,
-  table: InMemoryPoolAllocator,
+  table: Pick<AllocationTable, "pools" | "handle">,
   hints: AllocationHints = {},
 ): AllocationVerdict {
   const steps = reconcileAllocation(service, table.pools, hints)
@@ -38,45 +37,37 @@ export function decideAllocation(
 }
 
 /**
- * Determines which addresses a Service should have, in the same steps as MetalLB's `convergeBalancer`. Valid addresses are kept,
- * and missing ones are requested. This generator does no I/O: it yields requests to the pools, and the caller answers them.
+ * Determines which addresses a Service should have (`wishes.ts`), and assigns them at the end. No other Service is decided in
+ * between. This generator does no I/O: it yields requests to the pools, and the caller answers them.
  */
 export function* reconcileAllocation(
   service: ParsedService,
-  pools: ReadonlyMap<string, Pool>,
+  pools: Pools,
   hints: AllocationHints,
 ): AllocationSteps<AllocationVerdict> {
   const terms = getSharingConstraints(service)
-  const context: DecisionContext = { service, terms, pools, hints, reasons: [], events: [] }
+  const context: DecisionContext = { service, terms, pools, hints, reasons: [] }
   const unservable = checkPreconditions(service, pools)
-  if (unservable !== undefined) {
-    context.reasons.push(unservable)
-    if (unservable.kind === "dual-stack-needs-two-cluster-ips") {
-      const text = `Service requires dual stack but not enough clusterips [${unservable.clusterIPs.join(" ")}]`
-      addWarningEvent(context, "not enough clusterips", text)
-    }
-    yield { kind: "release", key: service.key }
-    const state = unservable.kind === "not-a-load-balancer" ? "not-wanted" : "waiting"
-    return buildVerdict(context, { state, ingress: [], isWaitingForRelease: false })
-  }
-  return buildVerdict(context, yield* withAdditional(context, decideMain))
-}
+  const family = getStackFamily(service.clusterIPs)
+  const present = getStatusAddresses(service)
+  if (unservable !== undefined) context.reasons.push(unservable)
+  else if (!family.ok && present.length > 0) {
+    context.reasons.push({ kind: "service-family-unknown", error: family.error })
+    return buildVerdict(context, { state: "waiting", ingress: present })
+  } else if (!family.ok) context.reasons.push({ kind: "not-assigned", refusal: family.error })
 
-function* decideMain(context: DecisionContext): AllocationSteps<AllocationResult> {
-  const kept = yield* keepAddresses(context)
-  if (kept.kind === "settled") return kept.finalAddresses
-  if (kept.kind === "add-family") return yield* addFamily(context, kept)
-  yield { kind: "release", key: context.service.key }
-  return yield* allocate(context)
-}
+  const main = unservable || !family.ok ? noAddresses : yield* chooseMain(context, family.value)
+  const ingress = [...main.addresses, ...(yield* chooseAdditional(context, main.addresses))]
+  if (ingress.length === 0) yield { kind: "release", key: service.key }
+  for (const request of buildAssignRequests(pools, { terms, addresses: ingress }))
+    if (!(yield request).ok) throw new Error(`internal error: pool ${request.pool} refused what it had offered`)
 
-type Unservable = Extract<
-  AllocationReason,
-  { kind: "not-a-load-balancer" | "no-pools" | "no-cluster-ips" | "dual-stack-needs-two-cluster-ips" }
->
+  const state = service.type !== "LoadBalancer" ? "not-wanted" : main.isMet ? "assigned" : "waiting"
+  return buildVerdict(context, omitUndefined({ state, ingress, pool: joinPools(pools, main.addresses) || undefined }))
+}
 
 /** Returns the reason why the Service cannot get an address from any pool, such as having no cluster IP, or else undefined. */
-function checkPreconditions(service: ParsedService, pools: ReadonlyMap<string, Pool>): Unservable | undefined {
+function checkPreconditions(service: ParsedService, pools: Pools): AllocationReason | undefined {
   const { type, clusterIPs, ipFamilyPolicy } = service
   if (type !== "LoadBalancer") return { kind: "not-a-load-balancer", type }
   if (pools.size === 0) return { kind: "no-pools" }
@@ -86,57 +77,100 @@ function checkPreconditions(service: ParsedService, pools: ReadonlyMap<string, P
   return undefined
 }
 
-function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> {
-  const { service, reasons } = context
-  const chosen = yield* withConflictChecks(context, chooseAddresses(context))
-  if (!chosen.ok) {
-    reasons.push({ kind: "not-assigned", refusal: chosen.error })
-    const text = `Failed to allocate IP for ${quoteGoString(service.key)}: ${describeRefusal(chosen.error)}`
-    addWarningEvent(context, "AllocationFailed", text)
-    return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
-  }
-  const { addresses, pool } = chosen.value
-  reasons.push({ kind: "assigned", ...chosen.value })
-  if (["requested-addresses", "reserved"].includes(chosen.value.method)) addConflictWarnings(context, addresses)
-  addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(addresses)}`)
-  // Add the second IP family in the same reconcile. MetalLB adds it in the next reconcile.
-  if (canAddFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
-  return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: false }
+interface MainAddresses {
+  readonly addresses: readonly Ip[]
+  /** False if the Service only keeps them until its request can be met. */
+  readonly isMet: boolean
 }
 
-/** Gives a PreferDualStack Service a second address of the other IP family, from its current pool or a requested one. */
-function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant): AllocationSteps<AllocationResult> {
+const noAddresses: MainAddresses = { addresses: [], isMet: false }
+
+const joinPools = (pools: Pools, addresses: readonly Ip[]): string =>
+  [...new Set(addresses.map((ip) => findPool(pools, [ip])?.name))].join()
+
+/** `standIns` are additional addresses that take the place of the main ones in the status. */
+function* chooseMain(
+  context: DecisionContext,
+  family: StackFamily,
+  standIns?: readonly Ip[],
+): AllocationSteps<MainAddresses> {
   const { service, pools, reasons } = context
-  const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => {
-    const found = pools.get(name)
-    return found !== undefined && checkPoolAccess(found, service) === undefined
-  })
-  const grown = yield* withConflictChecks(
-    context,
-    completeFamilies(context, names, addresses.map(getOtherFamily), addresses),
-  )
-  if (!grown.ok) {
-    reasons.push({ kind: "family-not-added", refusal: grown.error })
-    const text = `cannot assign additional IP in PreferDualStack: ${describeRefusal(grown.error)}`
-    addNormalEvent(context, "AdditionalAssignFailed", text)
-    return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: true }
+  const options = listFamilyOptions(family, service)
+  const request = resolveRequest(service, pools)
+  const held = standIns ?? (yield* findHeld(context, family))
+  const wishes = { options, held, requested: request.ok ? request.value : [] }
+  const choice = request.ok ? yield* grantFirstWish(context, wishes) : request
+  if (!choice.ok) {
+    const isInvalid = !request.ok && service.ingress.length > 0
+    reasons.push(
+      isInvalid ? { kind: "request-invalid", error: request.error } : { kind: "not-assigned", refusal: choice.error },
+    )
+    const addresses = yield* findSlipAddresses(context, wishes, choice.error)
+    const others = addresses.length > 0 || standIns ? [] : yield* findStandIns(context, family)
+    if (others.length === 0) return { addresses, isMet: false }
+    // The next decision will take these for the main addresses, and must come to the same result.
+    reasons.pop()
+    return yield* chooseMain(context, family, others)
   }
-  const ingress = grown.value.addresses
-  reasons.push({ kind: "assigned", ...grown.value, method: "second-ip-family" })
-  addNormalEvent(context, "IPAllocated", `Assigned additional IP ${quoteGoString(ingress.at(-1) ?? "")}`)
-  return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
+
+  const { addresses, method } = choice.value
+  const pool = joinPools(pools, addresses)
+  if (method === undefined) reasons.push({ kind: "kept", addresses, pool })
+  else reasons.push({ kind: "assigned", addresses, pool, method: addRenumbering(context, addresses, method) })
+  addConflictWarnings(context, addresses)
+  addReservationWarnings(context, addresses)
+  return { addresses: canAddFamily(service, addresses) ? yield* addFamily(context, addresses) : addresses, isMet: true }
 }
 
-/** Returns true if the allocation could succeed once an address or port is released, or a claim begins or ends. */
-const isTransient = ({ kind }: AllocationRefusal): boolean =>
-  [
-    "sharing-conflict",
-    "port-in-use",
-    "pool-exhausted",
-    "none-available",
-    "address-of-router",
-    "address-excluded",
-    "address-claimed",
-    "pool-awaited",
-    "restore-running",
-  ].includes(kind)
+/** Returns the main addresses in the status if they fit the Service's families, and it may keep them. */
+function* findHeld(context: DecisionContext, wanted: StackFamily): AllocationSteps<readonly Ip[]> {
+  const service = withMainOnly(context.service)
+  const { reasons } = context
+  const current = getStatusAddresses(service)
+  if (current.length === 0) return []
+  const family = getStackFamily(current)
+  if (!family.ok) reasons.push({ kind: "current-family-unknown", error: family.error })
+  if (!family.ok || !(family.value === wanted || (wanted === "dual" && prefersDualStack(service)))) {
+    reasons.push({ kind: "family-changed", current, wanted })
+    return []
+  }
+  const addresses = parseCurrentAddresses(service)
+  const refusal = yield* mayHave(context, addresses, "held")
+  if (refusal !== undefined) reasons.push({ kind: "not-kept", addresses, refusal })
+  return refusal ? [] : addresses
+}
+
+/** Returns the additional addresses that a Service has and still wants. They must not go because it has no main address. */
+function* findStandIns(context: DecisionContext, family: StackFamily): AllocationSteps<readonly Ip[]> {
+  const usable: Ip[] = []
+  for (const address of parseCurrentAddresses(context.service)) {
+    const isWanted = listAdditional(context.service).includes(address) && getOtherFamily(address) !== family
+    if (isWanted && !(yield* mayHave(context, [address], "held"))) usable.push(address)
+  }
+  return pickFirstPerFamily(usable)
+}
+
+/** Gives a PreferDualStack Service its second address in the same reconcile. MetalLB adds it in the next. */
+function* addFamily(context: DecisionContext, addresses: readonly Ip[]): AllocationSteps<readonly Ip[]> {
+  const { pools, reasons } = context
+  const former = yield* findFormer({ ...context, reasons: [] }, [addresses.map(getOtherFamily)])
+  const grown = yield* addFreeAddresses(context, addresses, "own-pool", former)
+  if (!grown.ok) reasons.push({ kind: "family-not-added", refusal: grown.error })
+  else
+    reasons.push({
+      kind: "assigned",
+      addresses: grown.value,
+      pool: joinPools(pools, grown.value),
+      method: "second-ip-family",
+    })
+  return grown.ok ? grown.value : addresses
+}
+
+/** Warns of each address that is reserved for other Services, unless this one shares it with them. */
+function addReservationWarnings({ pools, terms, hints, reasons }: DecisionContext, addresses: readonly Ip[]): void {
+  for (const address of addresses) {
+    const owners = findPool(pools, [address])?.reservations?.get(address) ?? []
+    if (owners[0] !== undefined && !owners.includes(terms.key) && (terms.sharing === "" || hints.isUnshared))
+      reasons.push({ kind: "reserved-for-other", address, service: owners[0] })
+  }
+}

@@ -23,10 +23,10 @@ export function listOpenClaims(
     .flatMap((address) => {
       const pool = findPool(pools, [address])
       if (pool === undefined || used.has(address)) return []
-      const service = pool.reservations?.get(address)
-      // The records are saved a second late, so one may name a Service that has moved since.
+      const [service] = pool.reservations?.get(address) ?? []
+      // The records are saved a second late, so an awaited Service may have moved since.
       const recorded = (retention.byAddress.get(address) ?? []).filter(
-        (claim) => claim.kind === "displaced" || !shown.get(claim.service)?.length,
+        (claim) => claim.kind !== "awaited" || !shown.get(claim.service)?.length,
       )
       const claim = findStrongest<Claim>(service === undefined ? recorded : [{ kind: "reserved", service }])
       return claim ? { address, pool: pool.name, kind: claim.kind, service: claim.service } : []

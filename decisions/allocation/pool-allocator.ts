@@ -14,7 +14,7 @@ import {
 } from "./address-candidate.ts"
 import { type AddressUse } from "./addresses-in-use.ts"
 import { countPoolCapacity, isBuggyAddress, listAssignableRanges } from "./capacity.ts"
-import { type Claim, findWinningClaim, isBinding } from "./claim.ts"
+import { type Claim, findWinningClaim } from "./claim.ts"
 import { FreeAddressIndex } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
@@ -38,16 +38,11 @@ interface AddressUsers {
 export interface AssignOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
-  /** The addresses that the pool must not choose. */
-  readonly skip?: readonly Ip[]
   /**
-   * If present, the pool refuses an address that is excluded (`troupe.dev/exclude`), that a router uses, or that
-   * another Service has a stronger claim on or may still show.
+   * The addresses that the Service has already. If present, the pool refuses any other address that another Service has a stronger
+   * claim on, or may still show.
    */
-  readonly checkNew?: {
-    /** The addresses that the Service already has. They are exempt from the checks for newly assigned addresses. */
-    readonly except: readonly Ip[]
-  }
+  readonly held?: readonly Ip[]
 }
 
 interface Block extends AddressRange {
@@ -68,8 +63,8 @@ export class PoolAllocator {
   readonly #used = new TombstoneMap<Ip, AddressUsers>()
   /** The addresses of `#used` that can be shared, by the `allow-shared-ip` value and Pod selector of their entry. No set is empty. */
   readonly #shared = new TombstoneMap<string, Set<Ip>>()
-  /** By namespace, the number of addresses in `#claims` that are retained for one of its Services. No count is 0. */
-  readonly #retained = new Map<string, number>()
+  /** By namespace, the number of addresses in `#claims` that are retained for its Services, and their highest `peak`. No count is 0. */
+  readonly #retained = new Map<string, { count: number; peak: number }>()
   /** The assignable ranges. An address is free there unless it is in `#used` or claimed, which `#updateFreeSpace` keeps true. */
   readonly #blocks: readonly Block[]
   /** The number of addresses in `#used`. */
@@ -107,21 +102,25 @@ export class PoolAllocator {
   }
 
   #countRetained({ recorded = [] }: AddressClaims = {}, change: number): void {
-    for (const namespace of new Set(recorded.map(({ service }) => getNamespace(service))))
-      setOrDelete(this.#retained, namespace, (this.#retained.get(namespace) ?? 0) + change || undefined)
+    for (const [namespace, records] of Map.groupBy(recorded, ({ service }) => getNamespace(service))) {
+      const before = this.#retained.get(namespace) ?? { count: 0, peak: 0 }
+      const [count, peak] = [before.count + change, Math.max(before.peak, ...records.map((one) => one.peak ?? 0))]
+      setOrDelete(this.#retained, namespace, count > 0 ? { count, peak } : undefined)
+    }
   }
 
   /** Assigns exactly `addresses` to the Service, in place of those that it has in this pool. If refused, nothing changes. */
   assign(
     terms: SharingConstraints,
     addresses: readonly Ip[],
-    { dryRun, checkNew }: AssignOptions = {},
+    { dryRun, held }: AssignOptions = {},
   ): Result<readonly Ip[], AllocationRefusal> {
     if (!addresses.every((address) => this.#has(address))) return err({ kind: "not-in-a-pool", addresses })
     for (const address of addresses) {
       const refusal =
-        checkSharing(terms, address, this.#used.get(address)?.sharers ?? []) ??
-        (checkNew && this.#checkNew(terms, address, checkNew))
+        held?.includes(address) === false
+          ? this.#checkUsers(terms, address)
+          : checkSharing(terms, address, this.#used.get(address)?.sharers ?? [])
       if (refusal !== undefined) return err(refusal)
     }
     if (dryRun) return ok(addresses)
@@ -130,27 +129,21 @@ export class PoolAllocator {
     return ok(addresses)
   }
 
-  /**
-   * Assigns the lowest free address of each IP family, searching the pool's ranges in order.
-   * Fails if a family has no free address.
-   */
-  take(
+  /** Returns the lowest free address of each family apart from `skip`, searching the ranges in order. It assigns nothing. */
+  find(
     terms: SharingConstraints,
     families: readonly IpFamily[],
-    /** The addresses that the Service already has and keeps. */
-    keep: readonly Ip[] = [],
-    options: AssignOptions = {},
+    skip: readonly Ip[] = [],
   ): Result<readonly Ip[], AllocationRefusal> {
     const before = this.#assignments.get(terms.key)
     // Release the Service's own addresses during the search, so that the search treats them as free.
     this.release(terms.key)
-    const { skip = [] } = options
     for (const address of skip) this.#findBlock(address, ipToNumber(address))?.space.take(ipToNumber(address))
     const found = families.flatMap((family) => this.#findLowest(terms, family, skip) ?? [])
     const refusal = found.length < families.length ? this.#buildExhaustedRefusal(terms, families, skip) : undefined
     for (const address of skip) this.#updateFreeSpace(address)
     if (before !== undefined) this.#record(before.terms, before.addresses)
-    return refusal === undefined ? this.assign(terms, [...keep, ...found], options) : err(refusal)
+    return refusal === undefined ? ok(found) : err(refusal)
   }
 
   #buildExhaustedRefusal(
@@ -166,11 +159,8 @@ export class PoolAllocator {
     const fallback = wanted.flatMap((family) => best[family] ?? [])
     const refusal = { kind: "pool-exhausted", pool: this.pool.name, wanted, free } as const
     if (fallback.length === wanted.length) return { ...refusal, fallback }
-    const claimed = this.#findClaimed(
-      terms,
-      wanted.filter((family) => best[family] === undefined),
-    )
     const lacking = wanted.filter((family) => best[family] === undefined)
+    const claimed = this.#findClaimed(terms, lacking)
     const uses = lacking.map((family) => this.#findBarringUse(terms, family))
     // A pool that lacks a family anyway is not held up by a host of the other.
     const inUse = uses.includes(undefined) ? undefined : uses[0]
@@ -208,9 +198,9 @@ export class PoolAllocator {
   }
 
   #listClaims(address: Ip): readonly Claim[] {
-    const service = this.pool.reservations?.get(address)
+    const owners = this.pool.reservations?.get(address) ?? []
     const { recorded = [] } = this.#claims.get(address) ?? {}
-    return service === undefined ? recorded : [{ kind: "reserved", service }, ...recorded]
+    return [...owners.map((service) => ({ kind: "reserved" as const, service })), ...recorded]
   }
 
   #findBestCandidate(terms: SharingConstraints, family: IpFamily, skip: readonly Ip[]): AddressCandidate | undefined {
@@ -238,26 +228,12 @@ export class PoolAllocator {
   #pickRetention(key: ServiceKey, address: Ip, all: readonly AddressRetention[]): AddressCandidate["retention"] {
     let picked: AddressCandidate | undefined
     for (const record of all) {
-      const retention = { ...record, count: this.#retained.get(getNamespace(record.service)) ?? 0 }
+      const retention = { count: 0, ...record, ...this.#retained.get(getNamespace(record.service)) }
       if (record.service === key) return retention
       if (picked === undefined || compareCandidates(key, { address, retention }, picked) > 0)
         picked = { address, retention }
     }
     return picked?.retention
-  }
-
-  #checkNew(
-    terms: SharingConstraints,
-    address: Ip,
-    { except }: NonNullable<AssignOptions["checkNew"]>,
-  ): AllocationRefusal | undefined {
-    if (except.includes(address)) return undefined
-    const isOwner = this.#listClaims(address).some((claim) => claim.service === terms.key && isBinding(claim))
-    if (!isOwner && this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))
-      return { kind: "address-excluded", address, pool: this.pool.name }
-    const { use } = this.#claims.get(address) ?? {}
-    if (use?.kind === "router") return { kind: "address-of-router", address, use: use.text }
-    return this.#checkUsers(terms, address)
   }
 
   /**

@@ -1,10 +1,10 @@
 import { quoteName } from "../../common/plain-text.ts"
-import { allowAnnotation, maxAdditional } from "../../config/additional-ips.ts"
+import { additionalAnnotation, allowAnnotation, maxAdditional } from "../../config/additional-ips.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { formatKubectlSelector } from "../../config/selector.ts"
 import type { PoolServiceAllocation } from "../../config/snapshot.ts"
-import type { IpFamily, Ip } from "../../protocols/ip.ts"
+import { type IpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
 import type { AddressUse } from "./addresses-in-use.ts"
@@ -56,6 +56,8 @@ export type AllocationRefusal =
   | { readonly kind: "restore-running" }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
   | { readonly kind: "address-of-router"; readonly address: Ip; readonly use: string }
+  /** A former address that the Service could get only by requesting it. `text` is a sentence that says why. */
+  | { readonly kind: "address-barred"; readonly text: string }
   | { readonly kind: "pool-unknown"; readonly pool: string }
   | { readonly kind: "none-available" }
   | { readonly kind: "request-family"; readonly addresses: readonly Ip[] }
@@ -111,11 +113,7 @@ export type AllocationReason =
       readonly pool: string
       readonly method: AssignmentMethod
     }
-  /**
-   * The Service did not get its previous address back. `cause` is either the pool's refusal or a text that says why the address
-   * is unavailable, such as "10.0.0.1 is also the address of node n1".
-   */
-  | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AllocationRefusal }
+  | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: AllocationRefusal }
   /** A pool with `keep-host-bits` replaces an address that is in no pool. `isKept` says whether both have the same host part. */
   | { readonly kind: "replaced"; readonly from: Ip; readonly to: Ip }
   | { readonly kind: "renumbered"; readonly from: Ip; readonly to: Ip; readonly isKept: boolean }
@@ -186,13 +184,15 @@ export function describeRefusal(refusal: AllocationRefusal): string {
     case "address-claimed":
       return `${refusal.address} is ${describeClaim(refusal.claim)}`
     case "pool-awaited":
-      return `the Service had ${refusal.address} before a restore${refusal.isNoted ? `, says its annotation ${noteAnnotation},` : ""} and waits for at most an hour for a pool that offers it this address`
+      return `the Service had ${refusal.address} before a restore${refusal.isNoted ? `, says its annotation ${noteAnnotation},` : ""} and waits for at most ${refusal.isNoted ? "five minutes" : "an hour"} for a pool that offers it this address`
     case "restore-running":
       return "the Service is being restored and has no address to return to, so it waits until the other restored Services have theirs"
     case "address-excluded":
       return `${refusal.address} is excluded by the annotation ${apiGroup}/exclude of pool ${refusal.pool}`
     case "address-of-router":
       return describeRouter(refusal.use)
+    case "address-barred":
+      return refusal.text
     case "pool-unknown":
       return `unknown pool ${quoteGoString(refusal.pool)}`
     case "none-available":
@@ -218,6 +218,17 @@ export function describeRefusal(refusal: AllocationRefusal): string {
     default:
       return refusal satisfies never
   }
+}
+
+/** Returns the advice for a request that lists more addresses than a Service can have as its main ones. */
+export function adviseOnList(refusal: AllocationRefusal): string | undefined {
+  const isList =
+    refusal.kind === "spec-ip-unreadable" || refusal.kind === "annotation-unreadable"
+      ? refusal.text.split(/[\s,;]+/).filter((part) => parseIp(part)).length > 1
+      : refusal.kind === "addresses-same-family" || refusal.kind === "addresses-count"
+  return isList
+    ? `metallb.io/loadBalancerIPs takes one address of each family, with a comma between them. List the others in the annotation ${additionalAnnotation}, which their pool must allow`
+    : undefined
 }
 
 export const describeAvoided = (pool: string): string =>
@@ -282,9 +293,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "assigned":
       return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${assignmentMethodText[reason.method]})`
     case "not-restored":
-      return typeof reason.cause === "string"
-        ? `cannot restore the Service's previous address: ${reason.cause}`
-        : `cannot restore the Service's previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
+      return `cannot restore the Service's previous address${describeNotRestored(reason.address, reason.cause)}`
     case "replaced":
       return `the DHCP server has replaced ${reason.from} with ${reason.to}`
     case "renumbered":
@@ -325,6 +334,12 @@ function describeAdditionalRefusal(refusal: AdditionalRefusal): string {
   if (refusal.kind === "not-in-a-pool")
     return refusal.avoidedBy ? describeAvoided(refusal.avoidedBy) : "it is in no pool"
   return describeRestoreFailure(refusal)
+}
+
+function describeNotRestored(address: Ip, cause: AllocationRefusal): string {
+  if (["not-in-a-pool", "pool-incompatible", "request-pool"].includes(cause.kind))
+    return `: ${address} is in no pool that the Service can use`
+  return cause.kind === "address-barred" ? `: ${cause.text}` : ` ${address}: ${describeRestoreFailure(cause)}`
 }
 
 function describeRestoreFailure(cause: AllocationRefusal): string {

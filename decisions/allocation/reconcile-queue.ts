@@ -19,8 +19,7 @@ export class ReconcileQueue {
   /** With `isLast`, the Service has no priority. */
   add(service: ParsedService, isLast = false): void {
     const { key } = service
-    const isRetained =
-      this.#retention.records.get(key)?.releasedAtMs !== undefined || Boolean(readNote(service)?.length)
+    const isRetained = this.#retention.isReturning(key) || Boolean(readNote(service)?.length)
     const hasRequest = getRequestedIps(service).length + listAdditional(service).length > 0
     const keys = this.#classes[isLast ? 2 : hasRequest ? 0 : isRetained ? 1 : 2]
     if (!keys.has(key)) this.delete(key)

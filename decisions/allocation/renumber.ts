@@ -1,12 +1,14 @@
 import { memoize } from "../../common/collections.ts"
 import { err, ok, type Result } from "../../common/result.ts"
+import { listAdditional } from "../../config/additional-ips.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import { checkPoolAccess, isEligible } from "./compatibility.ts"
 import { findPool } from "./pool-index.ts"
-import type { AddressRequestError } from "./reasons.ts"
+import type { DecisionContext } from "./outcome.ts"
+import type { AddressRequestError, AssignmentMethod } from "./reasons.ts"
 import { getRequestedPools, parseCurrentAddresses, parseRequestedAddresses, poolAnnotation } from "./request.ts"
 
 /* To rebase an address that is in no pool is to join its host bits to the network bits of a pool with `keep-host-bits`,
@@ -111,4 +113,37 @@ export function resolveRequest(service: ParsedService, pools: Pools): Result<rea
     addresses.push(fitting[0]?.[1] ?? address)
   }
   return ok(addresses)
+}
+
+/** Returns the main addresses that the Service had, best first. Without retention, only a status that is being renumbered names any. */
+export const listPrevious = ({ service, pools, hints }: DecisionContext): readonly Ip[] =>
+  [
+    ...new Set([
+      ...(needsRenumbering(service, pools) ? parseCurrentAddresses(service) : []),
+      ...(hints.claims ?? []).flatMap(({ addresses }) => addresses),
+    ]),
+  ].filter((address) => !listAdditional(service).includes(address))
+
+/** Adds a reason for each new address that replaces one outside the pools. Returns the method, which that may refine. */
+export function addRenumbering(
+  context: DecisionContext,
+  addresses: readonly Ip[],
+  method: AssignmentMethod,
+): AssignmentMethod {
+  const { pools, reasons } = context
+  const previous = listPrevious(context)
+  let isKept = false
+  for (const to of addresses) {
+    const from = previous.find((address) => getIpFamily(address) === getIpFamily(to))
+    const pool = findPool(pools, [to])
+    if (from === undefined || findPool(pools, [from]) !== undefined || previous.includes(to)) continue
+    const rebased = pool && rebase(from, pool)
+    if (rebased === to && pool?.replaced?.has(from)) reasons.push({ kind: "replaced", from, to })
+    if (rebased === undefined || pool?.replaced?.has(from)) continue
+    // The user chose a requested address, whatever its host part is.
+    if (rebased === to || method !== "requested-addresses")
+      reasons.push({ kind: "renumbered", from, to, isKept: rebased === to })
+    isKept ||= rebased === to
+  }
+  return isKept && method === "previous-addresses" ? "host-part" : method
 }

@@ -1,4 +1,5 @@
-import { withMainOnly } from "../../config/additional-ips.ts"
+import { hash } from "node:crypto"
+import { listAdditional, withMainOnly } from "../../config/additional-ips.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { truncateText } from "../../common/plain-text.ts"
@@ -53,6 +54,16 @@ export function requestsMove(service: ParsedService): boolean {
   return getRequestedPools(service).length > 0 && !isPoolRequestMet(service)
 }
 
+/** The digest of a Service that requests nothing. */
+const noRequest = "none"
+
+/** Returns a short word that changes with the pools and addresses that the Service requests. */
+export function digestRequest(service: ParsedService): string {
+  const parts = [getRequestedPools(service), getRequestedIps(service), listAdditional(service)]
+  const text = parts.map((part) => part.toSorted().join()).join(" ")
+  return text.trim() === "" ? noRequest : hash("sha256", text).slice(0, 8)
+}
+
 /** Returns the valid addresses in `status.loadBalancer.ingress`. */
 export const parseCurrentAddresses = ({ ingress }: ParsedService): readonly Ip[] =>
   ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
@@ -93,16 +104,6 @@ export function canAddFamily(service: ParsedService, addresses: readonly string[
   // The next reconcile would remove the added address, because it was not requested.
   return requested.ok && requested.value.length === 0
 }
-
-/**
- * Returns true if a PreferDualStack Service now requests only one of its two addresses.
- * Troupe keeps that one; MetalLB releases both.
- */
-export const dropsOneFamily = (service: ParsedService, requested: readonly Ip[], current: readonly Ip[]): boolean =>
-  prefersDualStack(service) &&
-  current.length === 2 &&
-  requested.length === 1 &&
-  requested.every((ip) => current.includes(ip))
 
 /** Returns the Service's `allow-shared-ip` key, ports and selector. As in MetalLB, they control address sharing. */
 export function getSharingConstraints(service: ParsedService): SharingConstraints {

@@ -2,190 +2,223 @@ import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { listAdditional } from "../../config/additional-ips.ts"
-import {
-  type AddressRecord,
-  type AddressRecords,
-  formatAddressRecord,
-  maxRecordBytes,
-} from "../../config/address-records.ts"
+import { maxRecordBytes } from "../../config/address-records.ts"
+import { countClaimBytes, type StoredClaim, type StoredClaims } from "../../config/stored-claims.ts"
 import { getNamespace, type ParsedService, type ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressRetention } from "./address-candidate.ts"
-import { type ClaimKind, claimMs, type OwnClaim } from "./claim.ts"
-import { isForOthers } from "./compatibility.ts"
+import { claimMs, isBinding, type OwnClaim } from "./claim.ts"
 import { findPool } from "./pool-index.ts"
 import { isVolatile } from "./renumber.ts"
-import { getRequestedIps, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
+import { digestRequest, getRequestedIps, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
+import { ageClaim, getStrength, hasDeadline } from "./strength.ts"
 import { TenureLog } from "./tenure-log.ts"
 
-const countHeld = (record: AddressRecord | undefined): number =>
-  record?.releasedAtMs === undefined ? (record?.addresses.length ?? 0) : 0
+/** Beyond this number, a Service's oldest retained claims end. */
+const maxClaims = 8
 
-/** A stored record without a time is of a Service that was alive when the record was saved. */
-const asReleased = (record: AddressRecord, nowMs: number, isRestore: boolean): AddressRecord =>
-  record.releasedAtMs === undefined
-    ? { ...record, releasedAtMs: nowMs, ...(isRestore && { isAwaited: true }) }
-    : { ...record, releasedAtMs: Math.min(record.releasedAtMs, nowMs) }
+const narrow = (claim: StoredClaim, keep: (address: Ip) => boolean): StoredClaim => ({
+  ...claim,
+  addresses: claim.addresses.filter(keep),
+})
 
 /**
- * Remembers the addresses most recently assigned to each Service, by namespace and name, and so knows the awaited, displaced and
- * retained ones (`claim.ts`). Times are Unix milliseconds.
+ * The addresses that each Service has and has had, by namespace and name. A Service's claims are newest first, and each of its
+ * addresses is in only one. Times are Unix milliseconds.
  */
 export class RetentionTable {
+  /** How long a released address is retained for its former Service. 0 turns all records off. */
   readonly retentionMs: number
-  /** Incremented whenever a Service's entry in this table changes. */
+  /** Incremented whenever a Service's claims change. */
   revision = 0
-  /** How many entries were dropped from this table to fit the size limit of the ConfigMap that stores the table. */
+  /** How many claims were dropped to fit the size limit of their ConfigMap. */
   evictions = 0
   /** When `expire` is due. */
   nextExpiryMs = Number.POSITIVE_INFINITY
-  /** Set when a binding claim has begun or ended in a way that may help a waiting Service. The caller clears it. */
-  hasNews = false
   readonly history = new TenureLog()
-  readonly #records = new Map<ServiceKey, AddressRecord>()
+  readonly #claims = new Map<ServiceKey, readonly StoredClaim[]>()
   readonly #byAddress = new Map<Ip, readonly AddressRetention[]>()
-  /** What each displaced Service had, and since when it has not. */
-  readonly #displaced = new Map<ServiceKey, AddressRecord>()
-  /** The Services of `#records` that have been awaited for less than `claimMs`. */
-  readonly #awaited = new Set<ServiceKey>()
+  /** The Services that have a claim with a deadline. */
+  readonly #timed = new Set<ServiceKey>()
+  /** The LoadBalancer Services that exist. They and the pools decide how strong a claim is. */
+  readonly #services = new Map<ServiceKey, ParsedService>()
+  #pools: ReadonlyMap<string, Pool> = new Map()
   /** For each namespace with records: how many addresses its Services hold, and the most that they have held at once. */
   readonly #usage = new Map<string, { held: number; peak: number }>()
-  readonly #onChange: (address: Ip) => void
+  readonly #onChange: (address: Ip, isNews: boolean) => void
 
-  /** Creates an empty table that remembers each Service's last addresses, so that the Service can get them back. */
-  constructor(
-    /** How long a released address is retained for its former Service. 0 turns all records off. */
-    retentionMs: number,
-    /** Called whenever the claims on an address may have changed. */
-    onChange: (address: Ip) => void,
-  ) {
+  /** `onChange` is called when the claims on an address change. `isNews` is true if that may help a waiting Service. */
+  constructor(retentionMs: number, onChange: (address: Ip, isNews: boolean) => void) {
     this.retentionMs = retentionMs
     this.#onChange = onChange
   }
 
-  get records(): AddressRecords {
-    return this.#records
+  get claims(): StoredClaims {
+    return this.#claims
   }
 
-  get displaced(): AddressRecords {
-    return this.#displaced
-  }
-
-  /** Maps each released address to the claims on it. */
+  /** The claims that count against other Services. */
   get byAddress(): ReadonlyMap<Ip, readonly AddressRetention[]> {
     return this.#byAddress
   }
 
-  /** Returns a Service's claims, strongest first. What it holds now counts as retained, in case it has to choose again. */
-  listClaims(key: ServiceKey): readonly OwnClaim[] {
-    const { addresses, releasedAtMs = 0 } = this.#records.get(key) ?? {}
-    if (addresses && this.#awaited.has(key))
-      return [{ kind: "awaited", addresses, waitsUntilMs: releasedAtMs + this.#bindingMs }]
-    const displaced = this.#displaced.get(key)
-    return [
-      ...(displaced ? [{ kind: "displaced", addresses: displaced.addresses } as const] : []),
-      ...(addresses ? [{ kind: "retained", addresses } as const] : []),
-    ]
+  get pools(): ReadonlyMap<string, Pool> {
+    return this.#pools
   }
 
-  /** Records the addresses that a Service holds now, in place of those in its status. An empty list releases those. */
-  update(service: ParsedService, addresses: readonly Ip[], pools: ReadonlyMap<string, Pool>, nowMs: number): void {
+  setPools(pools: ReadonlyMap<string, Pool>): void {
+    this.#pools = pools
+    for (const key of this.#timed) this.#index(key, [])
+  }
+
+  /** Call it for each version of a Service, and with undefined when it is gone. */
+  observe(key: ServiceKey, service: ParsedService | undefined): void {
+    setOrDelete(this.#services, key, service?.type === "LoadBalancer" ? service : undefined)
+    if (this.#timed.has(key)) this.#index(key, [])
+  }
+
+  listHeld(key: ServiceKey): readonly Ip[] {
+    return this.#claims.get(key)?.find(({ cause }) => cause === "held")?.addresses ?? []
+  }
+
+  /** Returns true if the Service would rather have an address that it had than a free one, or than what it has. */
+  isReturning(key: ServiceKey): boolean {
+    return this.#timed.has(key) || (this.#claims.has(key) && this.listHeld(key).length === 0)
+  }
+
+  /** What the Service holds now counts as retained, in case it has to choose again. */
+  listClaims(service: ParsedService): readonly OwnClaim[] {
+    return (this.#claims.get(service.key) ?? []).map((claim) => {
+      const kind = getStrength(claim, service, this.#pools)
+      const waitsUntilMs = kind === "awaited" ? claim.sinceMs + this.#bindingMs : undefined
+      return omitUndefined({ kind, addresses: claim.addresses, waitsUntilMs })
+    })
+  }
+
+  /** Records the addresses that a Service `has` now. `noted` are those that only its note says it had, and that no pool offers it yet. */
+  update(service: ParsedService, has: readonly Ip[], nowMs: number, noted: readonly Ip[] = []): void {
     const { key } = service
-    const record = this.#records.get(key)
-    const had =
-      record !== undefined && record.releasedAtMs === undefined ? record.addresses : parseCurrentAddresses(service)
-    this.#updateDisplaced(service, had, addresses, pools, nowMs)
-    if (this.retentionMs > 0) this.history.update(key, had, addresses, nowMs)
-    if (addresses.length === 0) {
-      const last = record ?? (had.length > 0 ? { addresses: had } : undefined)
-      return this.#set(key, last && { releasedAtMs: nowMs, ...last }, nowMs)
-    }
+    const pools = this.#pools
+    const before = this.#claims.get(key) ?? []
+    const had = this.listHeld(key).length > 0 ? this.listHeld(key) : parseCurrentAddresses(service)
+    if (this.retentionMs > 0) this.history.update(key, had, has, nowMs)
     if (getSharingConstraints(service).sharing === "")
-      for (const address of addresses)
-        if (!record?.addresses.includes(address)) this.#forget(address, service.namespace, nowMs)
-    this.#set(key, { addresses }, nowMs)
-  }
+      for (const address of has) if (!had.includes(address)) this.#forget(address, service, nowMs)
 
-  #updateDisplaced(
-    service: ParsedService,
-    had: readonly Ip[],
-    has: readonly Ip[],
-    pools: ReadonlyMap<string, Pool>,
-    nowMs: number,
-  ): void {
-    const { key } = service
-    const isSettled = has.length > 0 && (getRequestedIps(service).length > 0 || has.some((ip) => isVolatile(ip, pools)))
-    const displaced = this.#displaced.get(key)
-    const isOver =
-      displaced &&
-      (displaced.addresses.every((ip) => has.includes(ip)) || isForOthers(displaced.addresses, service, pools))
-    const isLost = (ip: Ip) => !has.includes(ip) && !findPool(pools, [ip])
-    // A Service that is displaced again still wants its first address back.
-    const first = displaced ?? (had.some(isLost) ? { addresses: had, releasedAtMs: nowMs } : undefined)
-    const next = isSettled || isOver ? undefined : first
-
+    const listed = listAdditional(service)
+    const isFollowing = has.some((ip) => isVolatile(ip, pools))
+    const isSettled = isFollowing || (has.length > 0 && getRequestedIps(service).length > 0)
+    const isOutside = (ip: Ip) => !findPool(pools, [ip])
+    // A Service that is displaced again still wants its first addresses back.
+    const first = before.find((claim) => getStrength(claim, service, pools) === "displaced")
+    const left = had.filter((ip) => !has.includes(ip) && !first?.addresses.includes(ip))
+    const isDisplaced =
+      left.some((ip) => !listed.includes(ip) && isOutside(ip)) &&
+      (first?.addresses ?? []).every((ip) => listed.includes(ip))
     // An additional address is missed even if the main ones are settled, and if a restore has yet to create its pool.
-    const before = [...had, ...(this.#records.get(key)?.addresses ?? [])]
-    const missed = listAdditional(service).filter((ip) =>
-      displaced?.addresses.includes(ip) ? !has.includes(ip) && !isOver : before.includes(ip) && isLost(ip),
-    )
-    const { releasedAtMs = nowMs } = displaced ?? {}
-    const rest = has.length > 0 && missed.length > 0 ? { addresses: [...has, ...missed], releasedAtMs } : undefined
-    this.#setDisplaced(key, service.type === "LoadBalancer" ? (next ?? rest) : undefined)
-  }
+    const awaited =
+      has.length > 0 ? before.flatMap(({ cause, addresses }) => (cause === "awaited" ? addresses : [])) : []
+    const missed = [
+      ...[...(first?.addresses ?? []), ...(isDisplaced ? left : [])].filter((ip) => !isSettled || listed.includes(ip)),
+      ...[...left, ...awaited].filter((ip) => listed.includes(ip) && isOutside(ip)),
+    ]
 
-  /** Forgets the record of a Service whose address was never announced. */
-  drop(key: ServiceKey, nowMs: number): void {
-    this.#set(key, undefined, nowMs)
+    const request = digestRequest(service)
+    const origin = first ?? before.find(({ addresses }) => addresses.some((ip) => left.includes(ip)))
+    const displaced = omitUndefined<StoredClaim>({
+      cause: "displaced",
+      addresses: missed,
+      sinceMs: first?.sinceMs ?? nowMs,
+      request: isSettled || awaited.length > 0 ? request : origin?.request,
+    })
+    const isOver = ({ cause, isAwaited }: StoredClaim) =>
+      cause === "awaited" || isAwaited ? has.length > 0 : cause === "displaced" && (isSettled || missed.length > 0)
+    this.#set(
+      key,
+      [
+        { cause: "held", addresses: has, sinceMs: 0, request },
+        displaced,
+        // The former prefixes of a pool that follows its source never come back.
+        this.#retain(
+          key,
+          left.filter((ip) => !(isFollowing && isOutside(ip))),
+          nowMs,
+        ),
+        { cause: "noted", addresses: isSettled || has.length === 0 ? [] : noted, sinceMs: nowMs },
+        ...before.flatMap((claim) =>
+          claim.cause === "held" ? [] : isOver(claim) ? this.#retain(key, claim.addresses, claim.sinceMs) : claim,
+        ),
+      ],
+      nowMs,
+    )
   }
 
   /** Records that a Service is gone. Its addresses are retained for a limited time, which repeated calls do not extend. */
   release(key: ServiceKey, nowMs: number): void {
-    const record = this.#records.get(key)
-    this.#setDisplaced(key, undefined)
+    this.observe(key, undefined)
     this.history.update(key, [], [], nowMs)
-    if (record !== undefined) this.#set(key, { releasedAtMs: nowMs, ...record }, nowMs)
+    const others = (this.#claims.get(key) ?? []).filter(({ cause }) => cause !== "held" && cause !== "noted")
+    this.#set(key, [this.#retain(key, this.listHeld(key), nowMs), ...others], nowMs)
+  }
+
+  /** Forgets the addresses that a Service has left, because they were never announced. */
+  drop(key: ServiceKey, nowMs: number): void {
+    this.#set(key, this.#claims.get(key)?.filter(({ cause }) => cause === "held") ?? [], nowMs)
   }
 
   /**
-   * Imports changes from the ConfigMap that stores each Service's last addresses. `base` is its old content, and `stored` its new
-   * content. A Service that was alive when its record was saved is awaited if `isRestore`, and otherwise counts as deleted.
+   * Imports the claims that differ between `base`, the old content of the ConfigMap, and `stored`. A Service that was alive when
+   * they were saved is awaited if `isRestore`, and otherwise counts as deleted. What a Service holds now is never overwritten.
    */
-  merge(base: AddressRecords, stored: AddressRecords, nowMs: number, isRestore = true): void {
+  merge(base: StoredClaims, stored: StoredClaims, nowMs: number, isRestore = true): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
-      const current = this.#records.get(key)
-      const record = stored.get(key)
-      const isHeld = current !== undefined && current.releasedAtMs === undefined
-      // Import only the ConfigMap entries that differ from the ConfigMap's previous version.
-      // Never overwrite the record of a Service that holds addresses now.
-      if (isHeld || isDeepStrictEqual(base.get(key), record)) continue
-      // Copy the Service's record from the ConfigMap into this table, and mark its addresses as released.
-      // The Service may no longer exist, and a record expires only after its addresses are released.
-      this.#set(key, record && asReleased(record, nowMs, isRestore), nowMs)
-      this.hasNews = true
+      if (isDeepStrictEqual(base.get(key), stored.get(key))) continue
+      const held = this.#claims.get(key)?.filter(({ cause }) => cause === "held") ?? []
+      const imported = (stored.get(key) ?? []).flatMap((claim): StoredClaim | [] => {
+        if (held.length > 0 && (claim.cause === "held" || claim.cause === "awaited")) return []
+        if (claim.cause === "held") return { ...claim, cause: isRestore ? "awaited" : "retained", sinceMs: nowMs }
+        return { ...claim, sinceMs: Math.min(claim.sinceMs, nowMs) }
+      })
+      this.#set(key, [...held, ...imported], nowMs)
     }
-  }
-
-  /** Like `merge`, for the records of displaced Services. */
-  mergeDisplaced(base: AddressRecords, stored: AddressRecords, nowMs: number): void {
-    for (const key of new Set([...base.keys(), ...stored.keys()])) {
-      const record = stored.get(key)
-      if (!isDeepStrictEqual(base.get(key), record)) this.#setDisplaced(key, record && asReleased(record, nowMs, false))
-    }
-    this.expire(nowMs)
   }
 
   /** Ends the binding claims whose time is over. */
   expire(nowMs: number): void {
     this.nextExpiryMs = Number.POSITIVE_INFINITY
-    for (const [key, record] of this.#displaced) if (!this.#binds(record, nowMs)) this.#setDisplaced(key, undefined)
-    for (const key of this.#awaited) {
-      const record = this.#records.get(key)
-      if (record && this.#binds(record, nowMs)) continue
-      this.#awaited.delete(key)
-      this.#indexRecord(key, record, record)
-      this.hasNews = true
+    for (const key of this.#timed) this.#set(key, this.#claims.get(key) ?? [], nowMs)
+  }
+
+  /**
+   * Deletes expired claims. If the rest exceed the size limit of their ConfigMap, the namespace with the most retained claims loses
+   * its oldest ones. A claim with a deadline stays.
+   */
+  prune(nowMs: number): void {
+    this.history.prune(nowMs)
+    const namespaces = new Set(this.#claims.keys().map(getNamespace))
+    for (const namespace of this.#usage.keys()) if (!namespaces.has(namespace)) this.#usage.delete(namespace)
+    const remove = (key: ServiceKey, claim: StoredClaim) =>
+      this.#set(key, this.#claims.get(key)?.filter((other) => !isDeepStrictEqual(other, claim)) ?? [], nowMs)
+    const all: { key: ServiceKey; claim: StoredClaim; bytes: number; place: number }[] = []
+    for (const [key, claims] of this.#claims)
+      for (const [index, claim] of claims.entries())
+        if (claim.cause === "retained" && nowMs - claim.sinceMs >= this.retentionMs) remove(key, claim)
+        else all.push({ key, claim, bytes: countClaimBytes(key, claim, index), place: hasDeadline(claim) ? -1 : 0 })
+    if (all.reduce((sum, { bytes }) => sum + bytes, 0) <= maxRecordBytes) return
+
+    const counts = new Map<string, number>()
+    for (const entry of all.sort((a, b) => b.claim.sinceMs - a.claim.sinceMs)) {
+      if (entry.claim.cause !== "retained") continue
+      entry.place = (counts.get(getNamespace(entry.key)) ?? 0) + 1
+      counts.set(getNamespace(entry.key), entry.place)
+    }
+    let total = 0
+    for (const { key, claim, bytes } of all.sort((a, b) => a.place - b.place)) {
+      total += bytes
+      if (total <= maxRecordBytes || claim.cause !== "retained") continue
+      this.evictions++
+      remove(key, claim)
     }
   }
 
@@ -193,110 +226,70 @@ export class RetentionTable {
     return Math.min(claimMs, this.retentionMs)
   }
 
-  /** Returns true if the record is young enough to bind, and then makes sure that its end is noticed. */
-  #binds({ releasedAtMs = 0 }: AddressRecord, nowMs: number): boolean {
-    const endMs = releasedAtMs + this.#bindingMs
-    if (endMs > nowMs) this.nextExpiryMs = Math.min(this.nextExpiryMs, endMs)
-    return endMs > nowMs
+  #retain(key: ServiceKey, addresses: readonly Ip[], sinceMs: number): StoredClaim {
+    return omitUndefined({ cause: "retained", addresses, sinceMs, peak: this.#usage.get(getNamespace(key))?.peak })
   }
 
-  /**
-   * Deletes expired records. If the rest exceed the size limit of their ConfigMap, the namespace with the most released records
-   * loses its oldest ones.
-   */
-  prune(nowMs: number): void {
-    this.history.prune(nowMs)
-    const getAgeMs = ({ releasedAtMs }: AddressRecord) => (releasedAtMs === undefined ? -1 : nowMs - releasedAtMs)
-    const namespaces = new Set(this.#records.keys().map(getNamespace))
-    for (const namespace of this.#usage.keys()) if (!namespaces.has(namespace)) this.#usage.delete(namespace)
-    let bytes = 0
-    for (const [key, record] of this.#records)
-      if (getAgeMs(record) >= this.retentionMs) this.#set(key, undefined, nowMs)
-      else bytes += formatAddressRecord(key, record).length
-    if (bytes <= maxRecordBytes) return
-
-    const counts = new Map<string, number>()
-    const ranked = [...this.#records]
-      .sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))
-      .map(([key, record]) => {
-        const place = record.releasedAtMs === undefined ? 0 : (counts.get(getNamespace(key)) ?? 0) + 1
-        counts.set(getNamespace(key), place)
-        return { key, record, place }
-      })
-    bytes = 0
-    for (const { key, record } of ranked.sort((a, b) => a.place - b.place)) {
-      bytes += formatAddressRecord(key, record).length
-      if (bytes <= maxRecordBytes) continue
-      this.evictions++
-      this.#set(key, undefined, nowMs)
-    }
+  /** Ends the retention of an address in the Service's namespace. That of other namespaces stays, or any tenant could erase it. */
+  #forget(address: Ip, { key, namespace }: ParsedService, nowMs: number): void {
+    for (const { kind, service } of this.#byAddress.get(address) ?? [])
+      if (kind === "retained" && service !== key && getNamespace(service) === namespace)
+        this.#set(
+          service,
+          this.#claims.get(service)?.map((claim) => narrow(claim, (ip) => ip !== address)) ?? [],
+          nowMs,
+        )
   }
 
-  /** Cancels the records of an address in one namespace. Those of other namespaces stay, or any tenant could erase them. */
-  #forget(address: Ip, namespace: string, nowMs: number): void {
-    for (const { kind, service, releasedAtMs, isAwaited } of this.#byAddress.get(address) ?? []) {
-      if (kind !== "retained" || getNamespace(service) !== namespace) continue
-      const addresses = this.#records.get(service)?.addresses.filter((ip) => ip !== address) ?? []
-      const rest =
-        addresses.length === 0 ? undefined : omitUndefined<AddressRecord>({ addresses, releasedAtMs, isAwaited })
-      this.#set(service, rest, nowMs)
-    }
-  }
+  /** Of two claims on one address, the earlier in the list counts. */
+  #set(key: ServiceKey, wanted: readonly StoredClaim[], nowMs: number): void {
+    if (this.retentionMs === 0) return
+    const seen = new Set<Ip>()
+    const claims = wanted
+      .flatMap((claim) => ageClaim(claim, nowMs - this.#bindingMs) ?? [])
+      .map((claim) => narrow(claim, (ip) => !seen.has(ip) && Boolean(seen.add(ip))))
+      .filter(({ addresses }) => addresses.length > 0)
+      .filter(({ cause }, index) => index < maxClaims || cause !== "retained")
+    const timed = claims.filter(hasDeadline)
+    for (const { sinceMs } of timed) this.nextExpiryMs = Math.min(this.nextExpiryMs, sinceMs + this.#bindingMs)
+    const before = this.#claims.get(key) ?? []
+    if (isDeepStrictEqual(before, claims)) return
 
-  #set(key: ServiceKey, record: AddressRecord | undefined, nowMs: number): void {
-    const previous = this.#records.get(key)
-    if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
     this.revision++
-    setOrDelete(this.#records, key, record)
     const usage = this.#usage.get(getNamespace(key)) ?? { held: 0, peak: 0 }
-    usage.held += countHeld(record) - countHeld(previous)
+    usage.held -= this.listHeld(key).length
+    setOrDelete(this.#claims, key, claims.length > 0 ? claims : undefined)
+    usage.held += this.listHeld(key).length
     usage.peak = Math.max(usage.peak, usage.held)
     this.#usage.set(getNamespace(key), usage)
-
-    if (this.#awaited.delete(key)) this.hasNews = true
-    if (record?.isAwaited && this.#binds(record, nowMs)) this.#awaited.add(key)
-    this.#indexRecord(key, previous, record, countHeld(previous) > 0 ? usage.peak : undefined)
+    if (timed.length > 0) this.#timed.add(key)
+    else this.#timed.delete(key)
+    this.#index(key, before)
   }
 
-  #indexRecord(
-    key: ServiceKey,
-    before: AddressRecord | undefined,
-    after: AddressRecord | undefined,
-    peak?: number,
-  ): void {
-    this.#index(key, before, after, this.#awaited.has(key) ? "awaited" : "retained", peak)
-  }
-
-  #setDisplaced(key: ServiceKey, record: AddressRecord | undefined): void {
-    const previous = this.#displaced.get(key)
-    if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
-    this.revision++
-    setOrDelete(this.#displaced, key, record)
-    if (record === undefined) this.hasNews = true
-    else this.#binds(record, 0)
-    this.#index(key, previous, record, "displaced")
-  }
-
-  /** Replaces the claims of the record `before` with those of `after`. A record of addresses that are held has none. */
-  #index(
-    service: ServiceKey,
-    before: AddressRecord | undefined,
-    after: AddressRecord | undefined,
-    kind: ClaimKind,
-    peak?: number,
-  ): void {
-    const replace = (address: Ip, claim?: AddressRetention) => {
-      const claims = (this.#byAddress.get(address) ?? []).filter(
-        (other) => other.service !== service || (other.kind === "displaced") !== (kind === "displaced"),
+  /** Updates `#byAddress` for the Service's claims, and for those that it had `before`. */
+  #index(service: ServiceKey, before: readonly StoredClaim[]): void {
+    const claims = this.#claims.get(service) ?? []
+    for (const address of new Set([...before, ...claims].flatMap(({ addresses }) => addresses))) {
+      const claim = claims.find(
+        ({ cause, addresses }) => cause !== "held" && cause !== "noted" && addresses.includes(address),
       )
-      if (claim !== undefined) claims.push(claim)
-      setOrDelete(this.#byAddress, address, claims.length > 0 ? claims : undefined)
-      this.#onChange(address)
+      const kind = claim && getStrength(claim, this.#services.get(service), this.#pools)
+      const isAwaited = claim?.cause === "awaited" || claim?.isAwaited || undefined
+      const next =
+        claim &&
+        kind &&
+        omitUndefined<AddressRetention>({ kind, service, releasedAtMs: claim.sinceMs, isAwaited, peak: claim.peak })
+      const { own = [], others = [] } = Object.groupBy(this.#byAddress.get(address) ?? [], (one) =>
+        one.service === service ? "own" : "others",
+      )
+      if (isDeepStrictEqual(own[0], next)) continue
+      if (next !== undefined) others.push(next)
+      setOrDelete(this.#byAddress, address, others.length > 0 ? others : undefined)
+      this.#onChange(
+        address,
+        [own[0], next].some((one) => one && isBinding(one)),
+      )
     }
-    if (before?.releasedAtMs !== undefined) for (const address of before.addresses) replace(address)
-    if (after?.releasedAtMs === undefined) return
-    const { addresses, releasedAtMs, isAwaited } = after
-    const claim = omitUndefined<AddressRetention>({ kind, service, releasedAtMs, isAwaited, peak })
-    for (const address of addresses) replace(address, claim)
   }
 }

@@ -1,12 +1,9 @@
 import { formatDuration } from "../../common/duration.ts"
 import { parseAddressHistory } from "../../config/address-history.ts"
-import {
-  formatAddressRecords,
-  maxStoredBytes,
-  parseAddressRecords,
-  type UnknownLine,
-} from "../../config/address-records.ts"
+import { formatAddressRecords, maxRecordBytes, maxStoredBytes, type UnknownLine } from "../../config/address-records.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
+import { formatStoredClaims } from "../../config/stored-claims.ts"
+import { findPool } from "./pool-index.ts"
 import type { RetentionTable } from "./retention-table.ts"
 
 /** The whole ConfigMap is written at each change, so the history must not make up most of it. */
@@ -14,15 +11,18 @@ const maxHistoryBytes = 300_000
 
 /**
  * Returns the content of the ConfigMap for a table. What this release does not know of `stored` stays: other keys, and the lines
- * `unknown` of `assignments`. The displaced Services, and then the history, get the room that is left.
+ * `unknown` of `assignments`. The displaced Services, the other claims and then the history get the room that is left.
  */
 export function formatStoredRecords(
   table: RetentionTable,
   stored: ConfigMapData | undefined,
   unknown: readonly UnknownLine[],
 ): ConfigMapData {
-  const { displaced, history, ...others } = stored ?? {}
-  const assignments = formatAddressRecords(table.records, unknown)
+  const { displaced, claims, history, ...others } = stored ?? {}
+  // Only in a pool that assigns on request can a changed request change what a restored Service gets.
+  const texts = formatStoredClaims(table.claims, stored ?? {}, (ip) => !findPool(table.pools, [ip])?.autoAssign)
+  const all = formatAddressRecords(texts.records, unknown)
+  const assignments = all.length > maxRecordBytes ? all.slice(0, all.lastIndexOf("\n", maxRecordBytes - 1) + 1) : all
   const data: Record<string, string> = { ...others, retention: formatDuration(table.retentionMs), assignments }
   const countLeft = () => Object.values(data).reduce((left, text) => left - Buffer.byteLength(text), maxStoredBytes)
   // A key that another field manager has written stays unless it is set, so an existing one is never left out.
@@ -31,7 +31,8 @@ export function formatStoredRecords(
     if (fitting !== "" || before !== undefined) data[key] = fitting
   }
 
-  setText("displaced", displaced, formatAddressRecords(table.displaced, parseAddressRecords(displaced ?? "").unknown))
+  setText("displaced", displaced, texts.displaced)
+  setText("claims", claims, texts.claims)
   const foreign = parseAddressHistory(history ?? "")
     .unknown.map((line) => `${line}\n`)
     .join("")

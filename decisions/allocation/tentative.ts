@@ -3,23 +3,22 @@ import type { AllocationVerdict } from "./outcome.ts"
 import { getSharingConstraints, parseCurrentAddresses } from "./request.ts"
 
 /**
- * Returns true if the Service is new, and this leader has chosen its address or is replacing it. Only such a Service gets another
- * one when a speaker withholds it, which a speaker does only before any node has announced it. `before` is `known` for a Service
- * that is not tentative, and has had an address.
+ * The state of a new Service whose address this leader has `chosen`, or is `replacing`. Only such a Service gets another one when a
+ * speaker withholds its address, which a speaker does only before any node has announced it.
  */
-export function isTentative(
+export type Tentative = "chosen" | "replacing"
+
+/** Returns the state after a decision. `before` is `new` if there is no record of the Service. */
+export function followChoice(
+  before: Tentative | "new" | undefined,
   service: ParsedService,
-  { reasons }: AllocationVerdict,
-  before: "new" | "tentative" | "known",
-): boolean {
+  { reasons, decision }: AllocationVerdict,
+): Tentative | undefined {
+  if (before === undefined || getSharingConstraints(service).sharing !== "") return undefined
   const has = (kind: string) => reasons.some((reason) => reason.kind === kind)
+  if (before === "chosen" && !has("choice-taken")) return has("kept") ? "chosen" : undefined
+  if (before === "new" && parseCurrentAddresses(service).length > 0) return undefined
+  if (decision.state === "waiting") return before === "new" ? undefined : "replacing"
   const method = reasons.find((reason) => reason.kind === "assigned")?.method ?? ""
-  const isChosen = ["automatic", "pool-selects-service", "requested-pool"].includes(method)
-  if (before === "known" || getSharingConstraints(service).sharing !== "") return false
-  if (before === "new") return isChosen && parseCurrentAddresses(service).length === 0
-  return (
-    has("kept") ||
-    has("choice-taken") ||
-    (!has("not-kept") && !has("other-pool-requested") && (isChosen || method === ""))
-  )
+  return ["automatic", "pool-selects-service", "requested-pool"].includes(method) ? "chosen" : undefined
 }

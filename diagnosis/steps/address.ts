@@ -1,12 +1,15 @@
 import { memoize } from "../../common/collections.ts"
 import { findMainReason } from "../../decisions/allocation/condition.ts"
 import { retentionConfigMap } from "../../config/address-records.ts"
+import { excludeAnnotation } from "../../config/pools.ts"
 import { reservationsAnnotation } from "../../config/reservations.ts"
 import { type Claim, describeClaim, restoreQuietMs } from "../../decisions/allocation/claim.ts"
+import { listFilters } from "../../decisions/allocation/capacity.ts"
 import { noteAnnotation } from "../../decisions/allocation/note.ts"
 import { isHostPart } from "../../decisions/allocation/renumber.ts"
 import {
   type AllocationReason,
+  adviseOnList,
   describeAllocationReason,
   describeAvoided,
   describeRefusal,
@@ -68,10 +71,10 @@ function checkRefusedRequest(input: DiagnosisInput): readonly ServiceCheck[] {
   const { allocation, service } = input
   const refusal = allocation.kind === "decided" && findMainReason(allocation.verdict.reasons)
   if (!refusal || (refusal.kind !== "request-invalid" && refusal.kind !== "not-assigned")) return []
-  // A Service that is about to lose its address has another finding.
-  if (refusal.kind === "not-assigned" && allocation.verdict.decision.ingress.length === 0) return []
-  const explanation =
-    refusal.kind === "not-assigned" ? explainRefusal(input, refusal.refusal) : explainInvalidRequest(input)
+  // A Service that is about to lose its address has another finding. MetalLB takes it even after a slip.
+  const isLost = allocation.verdict.decision.ingress.length === 0 || input.metallb?.controller !== undefined
+  if (refusal.kind === "not-assigned" && isLost) return []
+  const explanation = explainRefusal(input, refusal.kind === "not-assigned" ? refusal.refusal : refusal.error)
   const measured = describeAllocationReason(refusal)
   const effect = `${service.key} does not get what it requests`
   return [buildFailedCheck({}, { ...explanation, effect, measured, reason: measured, isPartial: true })]
@@ -230,6 +233,7 @@ function explainReason(
         fix: [{ text: "If one IP family is enough, set the Service's ipFamilyPolicy to PreferDualStack" }],
       }
     case "request-invalid":
+      return explainRefusal(input, last.error)
     case "current-family-unknown":
     case "service-family-unknown":
       return explainInvalidRequest(input)
@@ -262,10 +266,10 @@ function explainReason(
   }
 }
 
-const explainInvalidRequest = ({ service }: DiagnosisInput): CauseExplanation => ({
+const explainInvalidRequest = ({ service }: DiagnosisInput, advice = "Correct the request"): CauseExplanation => ({
   cause: "request-invalid",
   reason: "the IP address or pool that the Service requests is invalid",
-  fix: [{ text: "Correct the request", run: shell`kubectl -n ${service.namespace} edit service ${service.name}` }],
+  fix: [{ text: advice, run: shell`kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
 /** Explains why a requested address or pool was refused. */
@@ -376,6 +380,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
       }
     case "address-of-router":
       return explainRouterAddress(input)
+    case "address-barred":
     case "address-excluded":
       return {
         cause: "address-in-no-pool",
@@ -409,7 +414,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
     case "addresses-unreadable":
     case "addresses-same-family":
     case "addresses-count":
-      return explainInvalidRequest(input)
+      return explainInvalidRequest(input, adviseOnList(refusal))
   }
 }
 
@@ -451,6 +456,21 @@ function explainUnshared(input: DiagnosisInput, names: readonly string[], full: 
   }
 }
 
+/** Names the settings by which a full pool skips addresses of a family that the Service lacks. */
+function describeFilters(
+  { pools }: DiagnosisInput,
+  { pool: name, wanted, free }: Extract<AllocationRefusal, { kind: "pool-exhausted" }>,
+): readonly string[] {
+  const pool = pools.find((one) => one.name === name)
+  return wanted
+    .flatMap((family) => (pool === undefined || free.includes(family) ? [] : listFilters(pool)[family]))
+    .map((filter) =>
+      filter === "exclude"
+        ? `pool ${name} skips the addresses in its annotation ${excludeAnnotation}`
+        : describeAvoided(name),
+    )
+}
+
 /** Explains why the pools have no address for the Service: they are full, or they have no range of a required IP family. */
 function explainExhaustedPools(
   input: DiagnosisInput,
@@ -489,12 +509,17 @@ function explainExhaustedPools(
     }
   }
 
-  if (full.length > 0)
+  if (full.length > 0) {
+    const filters = deduplicate(refusals.flatMap((refusal) => describeFilters(input, refusal))).slice(0, 4)
+    const reason = inflect(names, `pool ${list} has no free address`, `pools ${list} have no free address`)
     return explainUnshared(input, names, {
       cause: "pool-full",
-      reason: inflect(names, `pool ${list} has no free address`, `pools ${list} have no free address`),
-      fix: [{ text: "Add addresses to the pool", run }],
+      reason: filters.length > 0 ? `${reason}: ${filters.join("; ")}` : reason,
+      fix: [
+        { text: `Add addresses to the pool${filters.length > 0 ? ", or let it use those that it skips" : ""}`, run },
+      ],
     })
+  }
 
   const families = deduplicate(lacking.flatMap((entry) => entry.families.map((family) => ipFamilyNames[family])))
   const lack = inflect(names, `pool ${list} has`, `pools ${list} have`)

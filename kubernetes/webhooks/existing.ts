@@ -2,13 +2,20 @@ import type { ParsedResource } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
-import { type Collection, nodeCollection, serviceCollection } from "../client/connection/collections.ts"
+import {
+  type Collection,
+  defineCollection,
+  nodeCollection,
+  serviceCollection,
+} from "../client/connection/collections.ts"
 import { parseNode } from "../client/watch/parse/cluster.ts"
 import { configurationCollections } from "../client/watch/parse/configuration.ts"
 import { parseResource } from "../client/watch/parse/resource.ts"
 import { parseService } from "../client/watch/parse/service.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { JsonObject } from "../../common/json.ts"
+import { asStringMap, type JsonObject } from "../../common/json.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
 import type { AddressHolder } from "./pool-edit.ts"
 import type { ExistingObjects, ListedKind } from "./review.ts"
 import { requestList } from "../client/connection/requests.ts"
@@ -31,7 +38,7 @@ export function createLister(cluster: ApiClient, namespace: string) {
 
   async function read(name: ListedKind): Promise<Result<readonly unknown[], string>> {
     waiting.delete(name)
-    if (name === "services") return list(cluster, serviceCollection, toHolder, AbortSignal.timeout(servicesTimeoutMs))
+    if (name === "services") return listHolders(cluster, namespace)
     const listed = await list(cluster, collections[name], (object) => [object])
     if (!listed.ok) return listed
     return ok(name === "nodes" ? listed.value.map(parseNode) : parseValidResources(listed.value, collections[name]))
@@ -70,6 +77,23 @@ function parseValidResources(
   { kind }: Collection<ConfigurationKind>,
 ): readonly ParsedResource[] {
   return objects.map((object) => parseResource(object, kind)).filter(({ violations }) => violations === undefined)
+}
+
+async function listHolders(cluster: ApiClient, namespace: string): Promise<Result<readonly AddressHolder[], string>> {
+  const signal = AbortSignal.timeout(servicesTimeoutMs)
+  const [holders, records] = await Promise.all([
+    list(cluster, serviceCollection, toHolder, signal),
+    requestList(cluster, defineCollection("v1", "configmaps", "ConfigMap", namespace), {
+      query: { fieldSelector: `metadata.name=${retentionConfigMap}` },
+      signal,
+    }),
+  ])
+  const text = records.ok ? asStringMap(records.value.items[0]?.data)["displaced"] : undefined
+  const displaced = parseAddressRecords(text ?? "").records
+  if (!holders.ok) return holders
+  return ok(
+    holders.value.map((holder) => omitUndefined({ ...holder, displaced: displaced.get(holder.key)?.addresses })),
+  )
 }
 
 function toHolder(object: JsonObject): readonly AddressHolder[] {

@@ -1,9 +1,11 @@
 import { isDeepStrictEqual } from "node:util"
 import { isBuggyAddress } from "../../config/buggy-address.ts"
+import { describeEndedEntries } from "../../config/ended-entries.ts"
 import type { IPAddressPoolSpec, ParsedResource, ServiceKey } from "../../config/objects.ts"
 import { collectReservations, parsePools } from "../../config/pools.ts"
 import { reservationsAnnotation, splitReservations } from "../../config/reservations.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
+import { prefixContains } from "../../protocols/prefix.ts"
 
 type PoolResource = ParsedResource<IPAddressPoolSpec>
 
@@ -11,6 +13,8 @@ type PoolResource = ParsedResource<IPAddressPoolSpec>
 export interface AddressHolder {
   readonly key: ServiceKey
   readonly addresses: readonly Ip[]
+  /** The addresses that the Service has lost with their range, and returns to. */
+  readonly displaced?: readonly Ip[]
 }
 
 /** A write of an IPAddressPool. `before` is absent for a creation, and `after` for a deletion. */
@@ -57,15 +61,27 @@ export function checkReservations(
   }
 }
 
+const parseEdit = ({ before, after }: PoolEdit) =>
+  [before, after].map((pool) => pool && parsePools([pool], [], []).get(pool.name))
+
+/** Names the reservations and exclusions that an edit ends. */
+export function warnOfEnded(edit: PoolEdit): readonly string[] {
+  const [old, next] = parseEdit(edit)
+  return shorten(describeEndedEntries(old ? [old] : [], next ? [next] : []))
+}
+
 /** Names the Services whose addresses an edit takes from the pool, and those that a new reservation moves or concerns. */
-export function warnOfEdit({ before, after }: PoolEdit, services: readonly AddressHolder[]): readonly string[] {
-  const [old, next] = [before, after].map((pool) => pool && parsePools([pool], [], []).get(pool.name))
+export function warnOfEdit(edit: PoolEdit, all: readonly AddressHolder[]): readonly string[] {
+  const [old, next] = parseEdit(edit)
   const contains = (pool: typeof old, address: Ip) => {
     const [number, family] = [ipToNumber(address), getIpFamily(address)]
     if (pool === undefined || (pool.avoidBuggyIPs && isBuggyAddress(number, family))) return false
     return pool.entries.some((range) => range.family === family && range.first <= number && number <= range.last)
   }
 
+  // The undo of a slip takes the addresses that the slip has given, and needs no warning.
+  const isBack = (ip: Ip) => contains(next, ip) && !next?.excluded?.some((prefix) => prefixContains(prefix, ip))
+  const services = all.filter(({ displaced }) => !displaced?.every(isBack))
   const lost = services.flatMap(({ key, addresses }) => {
     const taken = addresses.filter((address) => contains(old, address) && !contains(next, address))
     return taken.length === 0
@@ -77,14 +93,19 @@ export function warnOfEdit({ before, after }: PoolEdit, services: readonly Addre
     ? "These Services move at once"
     : "These Services lose their addresses in 20 seconds, unless a pool has them again. Undo this within an hour to get them back"
 
-  const added = new Map([...(next?.reservations ?? [])].filter(([ip, key]) => old?.reservations?.get(ip) !== key))
-  const byOwner = new Map([...added].map(([address, key]) => [`${key} ${getIpFamily(address)}`, address]))
+  const added = [...(next?.reservations ?? [])].flatMap(([ip, keys]) =>
+    keys.filter((key) => !old?.reservations?.get(ip)?.includes(key)).map((key) => [ip, key] as const),
+  )
+  const byAddress = new Map(added)
+  const byOwner = new Map(added.map(([address, key]) => [`${key} ${getIpFamily(address)}`, address]))
   const reserved = services.flatMap(({ key, addresses }) =>
     addresses.flatMap((address) => {
-      const [owner = key, own = address] = [added.get(address), byOwner.get(`${key} ${getIpFamily(address)}`)]
+      const own = byOwner.get(`${key} ${getIpFamily(address)}`) ?? address
       if (own !== address)
         return `Service ${key} moves from ${address} to its reserved address ${own}, unless it requests another`
-      return owner === key ? [] : `Service ${key} keeps ${address}, although it is now reserved for ${owner}`
+      return byAddress.has(address) && !next?.reservations?.get(address)?.includes(key)
+        ? `Service ${key} keeps ${address}, although it is now reserved for ${byAddress.get(address)}`
+        : []
     }),
   )
   return [...shorten(lost), ...(lost.length > 0 ? [outlook] : []), ...shorten(reserved)]

@@ -3,7 +3,14 @@ import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigResources, ParsedResource
 import type { ConfigurationKind, ValidationError } from "../../config/validation-error.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type AddressHolder, affectsServices, checkReservations, type PoolEdit, warnOfEdit } from "./pool-edit.ts"
+import {
+  type AddressHolder,
+  affectsServices,
+  checkReservations,
+  type PoolEdit,
+  warnOfEdit,
+  warnOfEnded,
+} from "./pool-edit.ts"
 import type { Operation } from "./rules.ts"
 
 /** A create, update or delete that the admission webhook must validate. The object has already passed schema validation. */
@@ -86,7 +93,7 @@ export function reviewAdmission(
     return user ? deny(`failed to delete BFDProfile ${object.name}, used by BGPPeer ${user.name}`) : allowed
   }
   const edit = kind === "IPAddressPool" ? toPoolEdit(request) : undefined
-  const moves = edit && services ? warnOfEdit(edit, services) : []
+  const moves = edit ? [...warnOfEdit(edit, services ?? []), ...warnOfEnded(edit)] : []
   if (operation === "DELETE") return { decision: "allowed", warnings: moves }
 
   const [own] = listsByKind[kind]

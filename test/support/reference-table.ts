@@ -24,16 +24,16 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
       return { ok: true, value: [] }
     }
     const { pool: name, terms } = request
-    const refused: PoolResponse = { ok: false, error: { kind: "none-available" } }
+    const refused: PoolResponse = { ok: false, error: { kind: "pool-exhausted", pool: name, wanted: [], free: [] } }
     const pool = this.pools.get(name)
     if (pool === undefined) return refused
     const addresses =
       request.kind === "assign"
         ? request.addresses
-        : [...request.keep, ...request.families.flatMap((family) => this.#first(pool, terms, family, request.skip))]
-    const enough = request.kind === "assign" || addresses.length === request.keep.length + request.families.length
+        : request.families.flatMap((family) => this.#first(pool, terms, family, request.skip))
+    const enough = request.kind === "assign" || addresses.length === request.families.length
     if (!enough || !addresses.every((ip) => this.usable(pool, ip) && this.may(terms, ip))) return refused
-    if (request.dryRun) return { ok: true, value: addresses }
+    if (request.kind === "find" || request.dryRun) return { ok: true, value: addresses }
     this.entries = this.entries.filter(
       (entry) => entry.terms.key !== terms.key || request.otherPools?.includes(entry.pool),
     )

@@ -7,7 +7,8 @@ import type { ConfigResources, ParsedService, ServiceKey } from "../../../config
 import type { ValidationError } from "../../../config/validation-error.ts"
 import type { Pool } from "../../../config/snapshot.ts"
 import { AllocationTable } from "../../../decisions/allocation/allocation-table.ts"
-import { findPools } from "../../../decisions/allocation/assign.ts"
+import { restoreQuietMs } from "../../../decisions/allocation/claim.ts"
+import { groupKept } from "../../../decisions/allocation/may-have.ts"
 import { decideAllocation } from "../../../decisions/allocation/decide.ts"
 import { releasesAddress } from "../../../decisions/allocation/sharing.ts"
 import { buildDesiredStatus, applyPendingWrite } from "../../../decisions/allocation/pending-write.ts"
@@ -54,7 +55,9 @@ export class AllocationSimulator {
   readonly #claims: ClaimTable
   readonly #queue: ReconcileQueue
   readonly #holding = new Set<ServiceKey>()
-  readonly #nowMs: number
+  /** The controller decides again after its own write. That matters to a Service with a further claim. */
+  readonly #written = new Set<SimulatedService>()
+  #nowMs: number
   #pools: ReadonlyMap<string, Pool> | undefined
   #table = new AllocationTable(new Map())
 
@@ -119,7 +122,9 @@ export class AllocationSimulator {
       const entry = this.#services.get(key)
       if (entry === undefined) continue
 
-      if (expectsPools && this.#claims.findGraceEnd(entry.service, pools, this.#nowMs) !== undefined) {
+      if (expectsPools && this.#claims.findGraceEnd(entry.service, this.#nowMs) !== undefined) {
+        // It still shows its addresses, whatever else is written.
+        this.#holding.delete(key)
         deferred.push(entry.service)
         continue
       }
@@ -128,14 +133,34 @@ export class AllocationSimulator {
       const verdict = this.#decide(entry.service)
       this.#holdLost(entry.service)
       entry.last = verdict
-      this.#claims.record(entry.service, verdict, pools, this.#nowMs)
+      this.#claims.record(entry.service, verdict, this.#nowMs)
       entry.service = applyVerdict(entry.service, verdict)
       results.push({ key, verdict })
+      if (verdict.decision.hasChanged && this.#claims.retention.isReturning(key)) this.#written.add(entry)
       if (releasesAddress(before, this.#table.getAssignment(key))) this.#requeueWaiting()
     }
 
-    for (const service of deferred) this.#queue.add(service)
+    for (const service of deferred) {
+      this.#queue.add(service)
+      this.#holding.add(service.key)
+    }
     return results
+  }
+
+  /** Like `updateService`, for a Service that is created now. A restored one waits from this time on. */
+  createService(service: ParsedService): void {
+    this.updateService({ ...service, createdAtMs: this.#nowMs })
+  }
+
+  /** Like `settle`, and then lets the few seconds pass after which a restore counts as over. */
+  finish(): readonly SimulatedReconcile[] {
+    const results = this.settle()
+    const isRestoring = ({ last }: SimulatedService) =>
+      last?.reasons.some((reason) => "refusal" in reason && reason.refusal.kind === "restore-running")
+    if (!this.#services.values().some(isRestoring)) return results
+    this.#nowMs += restoreQuietMs
+    this.#requeueWaiting()
+    return [...results, ...this.settle()]
   }
 
   /** Returns the addresses that the controller would allocate to a Service, with the reasons. The allocation is not kept. */
@@ -167,9 +192,14 @@ export class AllocationSimulator {
     return this.#services.get(key)?.service
   }
 
+  /** Returns the latest decision for a Service. */
+  verdict(key: ServiceKey): AllocationVerdict | undefined {
+    return this.#services.get(key)?.last
+  }
+
   #decide(service: ParsedService): AllocationVerdict {
-    this.#table.reserve(this.#claims.takeChanges(this.#table.pools))
-    return decideAllocation(service, this.#table, this.#claims.getHints(service, this.#table.pools, this.#nowMs))
+    this.#table.reserve(this.#claims.takeChanges())
+    return decideAllocation(service, this.#table, this.#claims.getHints(service, this.#nowMs))
   }
 
   /** An address stays unavailable until its holder's status is written. The controller decides faster than it writes. */
@@ -177,15 +207,16 @@ export class AllocationSimulator {
     const assigned = this.#table.getAssignment(service.key)?.addresses ?? []
     const shown = parseCurrentAddresses(service)
     if (shown.every((address) => assigned.includes(address))) return
-    this.#claims.hold(service, shown, assigned, this.#table.pools)
+    this.#claims.hold(service, shown, assigned)
     this.#holding.add(service.key)
   }
 
   #confirmWrites(): void {
     const released = [...this.#holding].filter((key) => this.#claims.unhold(key))
     this.#holding.clear()
-    if (released.length > 0 || this.#claims.retention.hasNews) this.#requeueWaiting()
-    this.#claims.retention.hasNews = false
+    for (const { service } of this.#written) this.#queue.add(service)
+    this.#written.clear()
+    if (this.#claims.takeNews() || released.length > 0) this.#requeueWaiting()
   }
 
   #requeueWaiting(): void {
@@ -196,7 +227,7 @@ export class AllocationSimulator {
   /** Switches to new pools. Keeps the existing address assignments, and queues every Service for a reconcile. */
   #replacePools(pools: ReadonlyMap<string, Pool>): void {
     const before = this.#table
-    this.#claims.retirePools(before.pools)
+    this.#claims.setPools(pools)
     this.#table = new AllocationTable(pools)
     this.#pools = pools
     this.#claims.markAllChanged()
@@ -210,7 +241,7 @@ export class AllocationSimulator {
       if (service === undefined) continue
       this.#queue.add(service)
       const assignment = before.getAssignment(key) ?? readAssignment(service)
-      if (assignment !== undefined && findPools(service, pools, assignment.addresses).ok) this.#table.adopt(assignment)
+      if (assignment !== undefined && groupKept(service, pools, assignment.addresses)) this.#table.adopt(assignment)
       this.#holdLost(service)
     }
   }

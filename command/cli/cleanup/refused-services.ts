@@ -3,6 +3,7 @@ import { compileConfiguration, omitSpeakerConfig } from "../../../config/compile
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import { scopeCommand } from "../../admin/connect/scope.ts"
 import type { ParsedCluster } from "../../admin/manifests/parse-objects.ts"
+import { addressConditionType } from "../../../decisions/allocation/condition.ts"
 import { findPool } from "../../../decisions/allocation/pool-index.ts"
 import { isHostPart, resolveRequest } from "../../../decisions/allocation/renumber.ts"
 import {
@@ -12,6 +13,7 @@ import {
   legacyAnnotationPrefix,
   parseCurrentAddresses,
   poolAnnotation,
+  requestsMove,
 } from "../../../decisions/allocation/request.ts"
 
 /** Lists the Services from which MetalLB takes the addresses, and what to do about each. Returns lines of text. */
@@ -24,6 +26,7 @@ export function listRefusedServices(
   const split: string[] = []
   const renamed: string[] = []
   const several: string[] = []
+  const slipped: string[] = []
 
   for (const service of services.values()) {
     const { key, namespace, name, annotations, loadBalancerIP } = service
@@ -40,6 +43,9 @@ export function listRefusedServices(
     const pool = compiled.ok ? findPool(compiled.value.pools, main) : undefined
     if (pool !== undefined && isPoolRequestMet(service) && !getRequestedPools(service).includes(pool.name))
       renamed.push(`  ${key} (${pool.name})`)
+
+    const isRefused = service.conditions?.[addressConditionType]?.status === "False"
+    if (isRefused && main.length > 0 && requestsMove(service)) slipped.push(`  ${key}`)
 
     if (!compiled.ok || !getRequestedIps(service).some(isHostPart)) continue
     const addresses = resolveRequest(service, compiled.value.pools)
@@ -62,6 +68,10 @@ export function listRefusedServices(
     ...section(
       `MetalLB and Troupe 0.1.0 reallocate a Service with additional addresses. Remove ${additionalAnnotation} from:`,
       several,
+    ),
+    ...section(
+      "MetalLB and Troupe 0.1.0 take the address if a request cannot be met. Correct the request of:",
+      slipped,
     ),
     ...section("MetalLB refuses a Service with two pools. Merge the pools of these Services:", split),
     ...section(

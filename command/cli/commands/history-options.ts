@@ -18,7 +18,7 @@ TARGET is an address, a Service (web, svc/web, shop/web), a node or a BGPPeer. W
 Without a target, -n and -l select among the Services that exist now.
 
 Merges the histories of all daemons. Each keeps 10,000 entries by default, and loses them when its Pod is deleted.
-For an address, a table first shows which Services have had it in the last 30 days. That outlives the Pods.
+For an address, a table first shows which Services have had it in up to 30 days. That outlives the Pods.
 With rights only in a Service's namespace, the command shows the Service's Events instead.
 ${daemonSelectionHelp}
 

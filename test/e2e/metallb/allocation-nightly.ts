@@ -51,6 +51,14 @@ const reserving = (reservations: string) => ({
   metadata: { name: "lan", namespace: installNamespace, annotations: { "troupe.dev/reservations": reservations } },
 })
 
+async function requestInVain(name: string, address: string): Promise<string> {
+  await setPools(pool("lan", range))
+  await create(name)
+  await cluster.apply(service(name, at(address)))
+  await setTimeout(seenMs)
+  return readAddress(name)
+}
+
 interface Difference {
   readonly metallb: string
   readonly troupe: string
@@ -107,6 +115,27 @@ const differences: Readonly<Record<string, Difference>> = {
     async run(name) {
       await setPools(pool("lan", [...range, "2001:db8::/126"]))
       return create(name, { ...dualStack("PreferDualStack"), ...at("192.0.2.2") })
+    },
+  },
+  "a running Service requests a nearby address that is in no pool": {
+    metallb: "pending",
+    troupe: "192.0.2.1",
+    run: (name) => requestInVain(name, "192.0.2.100"),
+  },
+  "a running Service requests an address of another network": {
+    metallb: "pending",
+    troupe: "pending",
+    run: (name) => requestInVain(name, "10.0.0.1"),
+  },
+  "a Service is created after another has left its address": {
+    metallb: "192.0.2.1",
+    troupe: "192.0.2.2",
+    async run(name) {
+      await setPools(pool("lan", range))
+      await create("first")
+      await cluster.apply(service("first", at("192.0.2.3")))
+      await gets("first", ["192.0.2.3"])
+      return create(name)
     },
   },
   "a Service has a reservation": {

@@ -47,6 +47,10 @@ const web = service("web", { ip: "192.0.2.200", pool: "segment" })
 const pods = endpoints("web", ...nodes)
 const annotatedService = (name: string, value: string) =>
   service("web", { annotations: { [`metallb.io/${name}`]: value } })
+const markedSegment = (name: string, value: string) => ({
+  ...segment,
+  metadata: { name: "segment", namespace: installNamespace, annotations: { [`troupe.dev/${name}`]: value } },
+})
 const healthy = [...machines, segment, layer2, pods]
 const taints = (key: string) =>
   nodes.map((name) => ({ ...node(name), spec: { taints: [{ key, effect: "NoSchedule" }] } }))
@@ -89,6 +93,16 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
       service("web"),
     ],
     "has no address: pool segment has no free address",
+  ],
+  "avoidBuggyIPs empties the pool": [
+    "pool-full",
+    [...healthy, pool("segment", ["192.0.2.255/32"], { avoidBuggyIPs: true }), service("web")],
+    "has no address: pool segment has no free address: pool segment has avoidBuggyIPs, and skips addresses that end in .0 or .255",
+  ],
+  "an exclusion empties the pool": [
+    "pool-full",
+    [...healthy, markedSegment("exclude", "192.0.2.200/30"), annotatedService("address-pool", "segment")],
+    "has no address: pool segment has no free address: pool segment skips the addresses in its annotation troupe.dev/exclude",
   ],
   "it requests a full pool": [
     "pool-full",
@@ -581,4 +595,29 @@ test("the fix for one of two Services that share an address changes both, and on
   const { text = "", run } = getFix({}) ?? {}
   t.regex(text, /default\/web.*default\/other.*First request the address/)
   t.is(run, undefined)
+})
+
+test("a list of addresses gets the advice to use additional ones, whether or not the Service has an address", (t) => {
+  for (const list of ["192.0.2.201,192.0.2.202", "192.0.2.201,192.0.2.202,fc00::1", "192.0.2.201 192.0.2.202"])
+    for (const held of [{}, { ip: "192.0.2.200", pool: "segment" }]) {
+      const listing = service("web", { ...held, annotations: { "metallb.io/loadBalancerIPs": list } })
+      t.regex(JSON.stringify(verdictOf([...healthy, listing])), /troupe.dev\/additional-ips/, list)
+    }
+  t.notRegex(JSON.stringify(verdictOf([...healthy, annotatedService("loadBalancerIPs", "bad")])), /additional-ips/)
+})
+
+test("a slip in a request is a fault, although the Service keeps its address", (t) => {
+  const annotations = { "metallb.io/address-pool": "segmnet" }
+  const verdict = verdictOf([...healthy, service("web", { ip: "192.0.2.200", pool: "segment", annotations })])
+  t.regex(JSON.stringify(verdict), /does not get what it requests.*unknown pool/)
+})
+
+test("a reservation that the Service's request overrules is named", (t) => {
+  const annotations = { "metallb.io/loadBalancerIPs": "192.0.2.200" }
+  const pinned = service("web", { ip: "192.0.2.200", pool: "segment", annotations })
+  const verdict = verdictOf([...healthy, markedSegment("reservations", "default/web=192.0.2.201"), pinned])
+  t.regex(
+    JSON.stringify(verdict),
+    /the reservation of 192.0.2.201 has no effect, because the Service requests 192.0.2.200/,
+  )
 })

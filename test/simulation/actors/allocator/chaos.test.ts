@@ -50,7 +50,8 @@ for (const victim of [
     for (const [key, all] of statuses) t.true(all.length <= 2, `${key}: ${all.join(" → ")}`)
   })
 
-for (let seed = 1; seed <= 12; seed++)
+// In the last three, a Service gives up its request for a manual pool while that pool is missing.
+for (const seed of [...Array.from({ length: 12 }, (_, i) => i + 1), 83, 114, 175_206_072])
   test.serial(`faults during Service churn never duplicate, move or give away an address; seed ${seed}`, async (t) => {
     t.deepEqual((await playChaos(seed)).violations, [])
   })

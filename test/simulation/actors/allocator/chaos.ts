@@ -169,7 +169,7 @@ export async function playChaos(seed: number): Promise<AddressChecker> {
   world.isFaulty = false
   world.unwritable.clear()
   await simulator.runFor(60_000 + 10 * world.writeMs)
-  checker.finish()
+  checker.finish(api.configuration.pools.some(({ name }) => name === "flapping"))
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const metrics = await settle(
     leader.system.ask<AllocatorMessage, AllocatorMetrics>(

@@ -50,9 +50,9 @@ async function live(t: ExecutionContext, dice: Dice, keepsRecords: boolean) {
     api.changeService(`ns/${name}`, { loadBalancerIP: address })
     await advance()
   }
-  // A note is only a request, which gets no excluded address.
+  // A note is only a request, which gets no excluded address, and none from a pool that the Service does not request.
   const marks = keepsRecords && dice(2) === 0 ? { exclude: "10.0.1.1-10.0.1.2" } : {}
-  const final: PoolSpecs = { ...pools, b: { ...pools.b, autoAssign: dice(2) === 0, marks } }
+  const final: PoolSpecs = { ...pools, b: { ...pools.b, autoAssign: !keepsRecords || dice(2) === 0, marks } }
   setPools(final)
   await advance(5_000)
 

@@ -4,7 +4,7 @@ import type { ParsedService } from "../../../../config/objects.ts"
 import { claimMs, graceMs, restoreQuietMs } from "../../../../decisions/allocation/claim.ts"
 import { startSimulatedController } from "../../../support/allocator/simulated.ts"
 import type { PoolSpecs } from "../../../support/pools.ts"
-import { dualStack } from "../../../support/service.ts"
+import { dualStack, service } from "../../../support/service.ts"
 
 const test = ava.serial
 type Facts = Partial<ParsedService>
@@ -99,7 +99,7 @@ test("a Service keeps an address that is then reserved, with a warning, and the 
 
 test("a bad reservation is skipped with a warning, and the others hold", async (t) => {
   const { create, log, metrics } = await start(t, {
-    p: reserving("nonsense, ns/a=192.0.2.1,\nns/b=10.0.0.3, ns/c=10.0.0.3"),
+    p: reserving("nonsense, ns/a=192.0.2.1,\nns/b=10.0.0.3, ns/b=10.0.0.2"),
   })
   t.deepEqual([await create("a"), await create("c"), await create("b")], ["10.0.0.1", "10.0.0.2", "10.0.0.3"])
   t.false((await metrics()).configuration.stale)
@@ -197,14 +197,27 @@ test("a displaced Service stays after an hour, or if its owner pins the new addr
 
 for (const serviceAllocation of [{ namespaces: ["team"] }, { namespaceSelectors: [{ matchLabels: { a: "b" } }] }])
   test(`a range that returns for others ends the claim of its Service: ${Object.keys(serviceAllocation).join()}`, async (t) => {
-    const { api, create, setPools, advance, addressOf, store } = await start(t, { p: three })
-    api.configure({ namespaces: [{ name: "ns", labels: {} }] })
+    const { api, create, setPools, advance, addressOf } = await start(t, { p: three })
+    api.configure({
+      namespaces: [
+        { name: "ns", labels: {} },
+        { name: "team", labels: {} },
+      ],
+    })
     await create("web")
     await setPools(open, graceMs + 100)
     await setPools({ ...open, team: { addresses: three, serviceAllocation } })
     await advance(2_000)
     t.is(addressOf("web"), "203.0.113.1")
-    t.falsy(store.stored?.data["displaced"])
+    api.configure({
+      namespaces: [
+        { name: "ns", labels: {} },
+        { name: "team", labels: { a: "b" } },
+      ],
+    })
+    api.putService(service("team/db", { loadBalancerIP: "10.0.0.1" }))
+    await advance()
+    t.deepEqual(api.services.get("team/db")?.ingress, [{ ip: "10.0.0.1" }])
   })
 
 test("a sharing key spares the holder of a reserved address the warning only once the owner shares it", async (t) => {

@@ -14,6 +14,7 @@ import { onAddressReleased, onReconciled } from "../../../../actors/allocator/re
 import { AllocationSimulator } from "../../../../command/admin/planning/allocation.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import type { IpFamily } from "../../../../protocols/ip.ts"
+import { set } from "../../../support/cli/small-cluster.ts"
 import { nothing } from "../../../support/configuration.ts"
 import { type PoolSpecs, poolResourcesOf, poolsOf } from "../../../support/pools.ts"
 import { dualStack, service } from "../../../support/service.ts"
@@ -44,10 +45,13 @@ test("the cached refusal equals the pool's own", (t) => {
     if (pool === undefined) return t.fail()
     const table = new PoolAllocator(pool)
     for (const family of ["ipv4", "ipv6"] as const)
-      for (const key of ["a", "b"]) table.take(terms(key + family), [family])
+      for (const key of ["a", "b"]) {
+        const found = table.find(terms(key + family), [family])
+        if (found.ok) table.assign(terms(key + family), found.value)
+      }
     for (const families of [["ipv4"], ["ipv6"], ["ipv4", "ipv6"]] as const) {
-      const request = { kind: "take", pool: "p", terms: terms("new"), families, keep: [] } as const
-      t.deepEqual(findCachedRefusal(new Set(["p"]), request), table.take(request.terms, families))
+      const request = { kind: "find", pool: "p", terms: terms("new"), families, skip: [] } as const
+      t.deepEqual(findCachedRefusal(new Set(["p"]), request), table.find(request.terms, families))
       t.is(findCachedRefusal(new Set(["q"]), request), undefined)
     }
   }
@@ -55,7 +59,7 @@ test("the cached refusal equals the pool's own", (t) => {
 
 test("requests with a sharing key or a specific address bypass the cache", (t) => {
   const exhausted = new Set(["p"])
-  const take = { kind: "take", pool: "p", families: ["ipv4"], keep: [] } as const
+  const take = { kind: "find", pool: "p", families: ["ipv4"], skip: [] } as const
   t.is(findCachedRefusal(exhausted, { ...take, terms: terms("new", "key") }), undefined)
   t.is(findCachedRefusal(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }), undefined)
 })
@@ -139,6 +143,14 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant("delete" as const), name }) },
 )
 
+/** The controller of this test keeps no records. */
+const noRecords = set({
+  apiVersion: "v1",
+  kind: "ConfigMap",
+  metadata: { name: "troupe-address-retention", namespace: "metallb-system" },
+  data: { retention: "0s" },
+})
+
 /** Checks that all Services are reconciled at their current version and that the allocator is idle. */
 async function isIdle({ api, metrics, explain }: RunningController): Promise<boolean> {
   const { reconciles } = await metrics()
@@ -152,7 +164,7 @@ test("the cache of exhausted pools does not change any assignment", async (t) =>
   const property = fc.asyncProperty(fc.array(step, { minLength: 40, maxLength: 60 }), async (steps) => {
     const running = startController(pools)
     const { api, system, addresses } = running
-    const uncached = new AllocationSimulator({ loadBalancerClass: "", namespace: "metallb-system" })
+    const uncached = new AllocationSimulator({ loadBalancerClass: "", namespace: "metallb-system", objects: noRecords })
     uncached.start([], { ...nothing, pools: poolResourcesOf(pools) })
     const expected = new Map<string, string>()
     for (const { name, ...mode } of steps) {

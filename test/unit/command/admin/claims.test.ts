@@ -118,3 +118,74 @@ test("reasons name neither a manual pool that is for others, nor hide avoidBuggy
   const first = service("web", "", { "metallb.io/loadBalancerIPs": "10.0.0.0" })
   t.regex(explain([pool({}, { avoidBuggyIPs: true }), first], "web")?.allocation.reasons.join() ?? "", /avoidBuggyIPs/)
 })
+
+const planOn = (objects: readonly JsonObject[], ...changes: readonly JsonObject[]) =>
+  planChanges(createObjectSet(objects, installNamespace), changes.map(manifest), options)
+const reserving = (text: string) => pool({ "troupe.dev/reservations": text })
+const listRisks = ({ services }: ReturnType<typeof planOn>) =>
+  services.flatMap(({ service: key, risks = [] }) => risks.map((risk) => `${key}: ${risk}`))
+
+test("a plan names both Services of a reservation that cannot be met, once", (t) => {
+  const running = [service("web", "10.0.0.1"), service("mail", "10.0.0.2")]
+  const unmet = reserving("ns/web=10.0.0.2")
+  t.deepEqual(listRisks(planOn([pool({}), ...running], unmet)), [
+    "ns/mail: 10.0.0.2 is reserved for Service ns/web, which gets it when this Service gives it up",
+    "ns/web: it does not get its reserved address 10.0.0.2: cannot move to 10.0.0.2 yet: the address is already in use by Service ns/mail",
+  ])
+  t.deepEqual(planOn([unmet, ...running], unmet).services, [])
+
+  const swap = planOn([pool({}), ...running], reserving("ns/web=10.0.0.2, ns/mail=10.0.0.1"))
+  t.deepEqual(listRisks(swap), [])
+  t.deepEqual(
+    swap.services.map(({ addresses }) => addresses.after),
+    [["10.0.0.1"], ["10.0.0.2"]],
+  )
+})
+
+test("a plan names a reservation that the Service's own request overrules", (t) => {
+  const web = service("web", "10.0.0.1", { "metallb.io/loadBalancerIPs": "10.0.0.1" })
+  t.deepEqual(listRisks(planOn([pool({}), web], reserving("ns/web=10.0.0.2"))), [
+    "ns/web: it does not get its reserved address 10.0.0.2: the Service requests 10.0.0.1",
+  ])
+})
+
+test("a plan names the Service that a reservation leaves behind", (t) => {
+  const key = { "metallb.io/allow-shared-ip": "k" }
+  const running = [pool({}), service("git", "10.0.0.1", key, 22), service("web", "10.0.0.1", key)]
+  t.regex(listRisks(planOn(running, reserving("ns/web=10.0.0.5"))).join(), /^ns.git: it has the sharing key of ns.web/)
+  t.deepEqual(listRisks(planOn(running, reserving("ns/web=10.0.0.5, ns/git=10.0.0.5"))), [])
+})
+
+test("a plan names each reservation and exclusion that ends, but none that moves to another pool", (t) => {
+  const ended = (...changes: readonly JsonObject[]) =>
+    planOn([lan], ...changes).notes.filter((note) => note.endsWith("ends"))
+  const emptied = pool({ "troupe.dev/reservations": "", "troupe.dev/exclude": "10.0.0.0" })
+  t.deepEqual(ended(emptied), [
+    "the reservation of 10.0.0.4 for Service ns/dns in pool lan ends",
+    "the exclusion of 10.0.0.0/31 in pool lan ends",
+  ])
+  const lower = pool({ ...lan.metadata.annotations, "troupe.dev/reservations": "" }, { addresses: ["10.0.0.0/30"] })
+  const upper = pool({ "troupe.dev/reservations": "ns/dns=10.0.0.4" }, { addresses: ["10.0.0.4/30"] })
+  t.deepEqual(ended(lower, { ...upper, metadata: { ...upper.metadata, name: "upper" } }), [])
+})
+
+test("a plan fails for a slip in a running Service's request, and shows that the address stays", (t) => {
+  const plan = planOn(
+    [pool({}), service("web", "10.0.0.1")],
+    service("web", "", { "metallb.io/loadBalancerIPs": "10.0.0.70" }),
+  )
+  t.false(plan.valid)
+  t.regex(plan.errors[0]?.text ?? "", /refuses its request.*10.0.0.70/)
+  t.deepEqual(plan.services, [])
+})
+
+test("an annotation with the older prefix is named if the newer one overrides it", (t) => {
+  const warn = (name: string, old: string) => {
+    const annotations = { [`metallb.io/${name}`]: "", [`metallb.universe.tf/${name}`]: old }
+    return explain([pool({}), service("web", "10.0.0.2", annotations)], "web")?.request.join("\n") ?? ""
+  }
+  for (const name of ["loadBalancerIPs", "address-pool", "allow-shared-ip"]) {
+    t.true(warn(name, "x").includes(`"metallb.universe.tf/${name}" has no effect`), name)
+    t.notRegex(warn(name, ""), /has no effect/)
+  }
+})

@@ -21,3 +21,11 @@ test("a Service that requests a pool by its former name is listed", (t) => {
   t.true(list("new").includes("  default/db (new)"))
   t.deepEqual(list("old"), [])
 })
+
+test("a Service that keeps its address after a slip in its request is listed", (t) => {
+  const db = service("db", { ip: "10.0.0.1", annotations: { "metallb.io/loadBalancerIPs": "10.0.1.1" } })
+  const conditions = [{ type: "troupe.dev/AddressAssigned", status: "False", reason: "AddressNotInPool", message: "" }]
+  const objects = [pool("a", ["10.0.0.0/24"]), { ...db, status: { ...db.status, conditions } }]
+  const cluster = parseClusterObjects(createObjectSet(objects, installNamespace), installNamespace)
+  t.regex(listRefusedServices(cluster).join("\n"), /Correct the request of:\n {2}default\/db$/m)
+})

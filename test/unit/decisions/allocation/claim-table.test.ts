@@ -65,9 +65,10 @@ function decide(scene: Scene) {
     table.adopt({ terms: getSharingConstraints(service(key, facts)), addresses: list(addresses) })
   for (const address of list(scene.taken)) adopt(`x/${address}`, address)
   for (const address of list(scene.shared)) adopt(`x/${address}`, address, sharing(1))
-  claims.hold(service("x/former", sharing(2)), list(scene.shown), [], pools)
+  claims.setPools(pools)
+  claims.hold(service("x/former", sharing(2)), list(scene.shown), [])
   const records = Object.entries(scene.retained ?? {}).map(
-    ([key, addresses], releasedAtMs) => [key, { addresses: list(addresses), releasedAtMs }] as const,
+    ([key, addresses], sinceMs) => [key, [{ cause: "retained", addresses: list(addresses), sinceMs }]] as const,
   )
   claims.retention.merge(new Map(), new Map(records), 100)
   const gateways = [{ node: "n1", addresses: list(scene.routers) }]
@@ -77,8 +78,8 @@ function decide(scene: Scene) {
   claims.setKnownUses("configuration", findConfiguredAddresses({ ...withNode(scene.nodes), gateways, peers }))
   claims.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs: list(scene.externalIPs) }), ""))
   claims.setKnownUses(web.key, findServiceAddresses(web, ""))
-  table.reserve(claims.takeChanges(pools))
-  const hints = claims.getHints(web, pools, 100)
+  table.reserve(claims.takeChanges())
+  const hints = claims.getHints(web, 100)
   const { decision, reasons } = decideAllocation(web, table, hints)
   return {
     gets: decision.ingress.join(" "),
@@ -218,7 +219,7 @@ const scenes: Readonly<Record<string, readonly [Scene, Partial<ReturnType<typeof
       routers: "10.0.0.2",
       web: { ...dualStack, ...holding("10.0.0.1", "fc00::1"), loadBalancerIP: "10.0.0.2" },
     },
-    { gets: "" },
+    { gets: "10.0.0.1 fc00::1", condition: "AddressOfRouter" },
   ],
   "a hostname in the status does not cost a Service its address": [
     { pools: two, web: holding("", "10.0.0.2") },
@@ -432,7 +433,8 @@ test("the addresses of nodes stay avoided after a new list of Services, and thos
   ] as const)
     claims.setKnownUses(key, findServiceAddresses(service(key, { clusterIPs: [address] }), ""))
   claims.pruneKnownUses(new Set(["x/stays"]))
-  const changes = claims.takeChanges(poolsOf({ p: ["10.0.0.0/24"] })).get("p") ?? []
+  claims.setPools(poolsOf({ p: ["10.0.0.0/24"] }))
+  const changes = claims.takeChanges().get("p") ?? []
   t.deepEqual(
     [...changes].flatMap(([address, { use }]) => (use ? address : [])),
     ["10.0.0.1", "10.0.0.2"],
@@ -443,8 +445,9 @@ test("a Service that is being renumbered reserves only the address that it would
   const pools = compilePools({ ...renumbered, pools: { p: ["10.1.0.0/24"], q: ["10.2.0.0/24"] } })
   const claims = (facts: Facts) => {
     const claims = new ClaimTable(0)
-    claims.hold(service("ns/web", { ...holding("10.0.0.7"), ...facts }), list("10.0.0.7"), [], pools)
-    return [...claims.takeChanges(pools).values()].flatMap((changes) => [...changes.keys()])
+    claims.setPools(pools)
+    claims.hold(service("ns/web", { ...holding("10.0.0.7"), ...facts }), list("10.0.0.7"), [])
+    return [...claims.takeChanges().values()].flatMap((changes) => [...changes.keys()])
   }
   t.deepEqual(claims({}), ["10.1.0.7"])
   t.deepEqual(claims({ loadBalancerIP: "10.2.0.7" }), ["10.2.0.7"])
@@ -455,11 +458,16 @@ test("a Service that is being renumbered reserves only the address that it would
 /** Returns a retention table, and functions that change and list its records. */
 function startRetention() {
   const { retention } = new ClaimTable(100_000)
+  retention.setPools(poolsOf(two))
   return {
     retention,
     update: (key: string, addresses: string, facts?: Facts) =>
-      retention.update(service(key, facts), list(addresses), poolsOf(two), 0),
-    listRecords: () => Array.from(retention.records, ([key, { addresses }]) => `${key} ${addresses.join(" ")}`),
+      retention.update(service(key, facts), list(addresses), 0),
+    listRecords: () =>
+      Array.from(
+        retention.claims,
+        ([key, claims]) => `${key} ${claims.flatMap(({ addresses }) => addresses).join(" ")}`,
+      ),
   }
 }
 
@@ -485,7 +493,7 @@ test("a record expires only after its release, and is no eviction", (t) => {
 
 test("a stale line of the ConfigMap does not undo a release that is not saved yet", (t) => {
   const { retention, update, listRecords } = startRetention()
-  const stored = new Map([["ns/web", { addresses: list("10.0.0.1") }]])
+  const stored = new Map([["ns/web", [{ cause: "held", addresses: list("10.0.0.1"), sinceMs: 0 } as const]]])
   update("ns/web", "10.0.0.2")
   update("ns/web", "")
   retention.merge(stored, stored, 0)
@@ -539,13 +547,11 @@ test("Services with the same Pods may share, however their selectors are ordered
 
 test("a node's address stays avoided when a Service stops listing it, and an address that is no longer shown is free", (t) => {
   const [claims, pools] = [new ClaimTable(0), poolsOf({ p: ["10.0.0.0/24"] })]
+  claims.setPools(pools)
   claims.setKnownUses("configuration", findConfiguredAddresses(withNode("10.0.0.1")))
   claims.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs: ["10.0.0.1"] }), ""))
   claims.setKnownUses("x/y", undefined)
-  for (const shown of ["10.0.0.2", "10.0.0.3"]) claims.hold(service("x/y"), list(shown), [], pools)
-  const changes = Array.from(claims.takeChanges(pools).get("p") ?? [], ([address, why]) => [
-    address,
-    ...Object.keys(why),
-  ])
+  for (const shown of ["10.0.0.2", "10.0.0.3"]) claims.hold(service("x/y"), list(shown), [])
+  const changes = Array.from(claims.takeChanges().get("p") ?? [], ([address, why]) => [address, ...Object.keys(why)])
   t.deepEqual(changes, [["10.0.0.1", "use", "isNode"], ["10.0.0.2"], ["10.0.0.3", "holders"]])
 })

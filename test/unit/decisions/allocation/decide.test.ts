@@ -263,15 +263,14 @@ const cases: Readonly<Record<string, Case>> = {
     ingress: ["fc00::2"],
     events: ['IPAllocated: Assigned IP ["fc00::2"]'],
   },
-  "RequireDualStack that requests one of its two addresses is rejected": {
+  "RequireDualStack that requests one of its two addresses is rejected, and keeps both": {
     facts: {
       ...dualStack,
       ipFamilyPolicy: "RequireDualStack",
       ...holding("10.0.0.2", "fc00::2"),
       annotations: { ...requestsIPs("fc00::2"), ...from("p") },
     },
-    ingress: [],
-    annotations: { "metallb.io/ip-allocated-from-pool": undefined },
+    ingress: ["10.0.0.2", "fc00::2"],
     state: "waiting",
     events: [failed('requested loadBalancer IP(s) ["fc00::2"] does not match the ipFamily of the service')],
   },

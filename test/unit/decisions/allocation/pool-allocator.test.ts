@@ -19,8 +19,8 @@ const terms = (key: string, more: Partial<SharingConstraints> = {}): SharingCons
   ...more,
 })
 const take = (table: PoolAllocator, c: SharingConstraints, ...families: IpFamily[]): string => {
-  const answer = table.take(c, families.length > 0 ? families : ["ipv4"])
-  return answer.ok ? answer.value.join(" ") : describeRefusal(answer.error)
+  const answer = table.find(c, families.length > 0 ? families : ["ipv4"])
+  return answer.ok ? assign(table, c, ...answer.value) : describeRefusal(answer.error)
 }
 const assign = (table: PoolAllocator, c: SharingConstraints, ...addresses: string[]): string => {
   const answer = table.assign(c, addresses as Ip[])
@@ -66,13 +66,12 @@ test("a dual-stack request gets both families or none", (t) => {
   t.is(take(table, terms("c"), "ipv6"), "no available IPs in pool p")
 })
 
-test("a second family is added to an existing address", (t) => {
+test("a search changes nothing", (t) => {
   const table = allocatorFor({ addresses: ["10.0.0.0/31", "fc00::/128"] })
   take(table, terms("a"))
-  t.deepEqual(table.take(terms("a"), ["ipv6"], ["10.0.0.0" as Ip]), { ok: true, value: ["10.0.0.0", "fc00::"] as Ip[] })
-  take(table, terms("b"))
-  t.false(table.take(terms("b"), ["ipv6"], ["10.0.0.1" as Ip]).ok)
-  t.deepEqual(table.assignments.get("b")?.addresses, ["10.0.0.1" as Ip], "a refusal takes nothing away")
+  t.deepEqual(table.find(terms("a"), ["ipv6"]), { ok: true, value: ["fc00::"] as Ip[] })
+  t.deepEqual(table.assignments.get("a")?.addresses, ["10.0.0.0" as Ip])
+  t.is(take(table, terms("b"), "ipv6"), "fc00::")
 })
 
 const k = { sharing: "k" }

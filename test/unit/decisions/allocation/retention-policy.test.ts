@@ -64,7 +64,7 @@ const records = fc.uniqueArray(
         fc.uniqueArray(address, { minLength: 1, maxLength: 2, selector: getIpFamily }),
         fc.constantFrom(1, 2, 3, 4).map((pool) => listAddresses(pool).filter((_, i) => i % 2 === 0)),
       ),
-      releasedAtMs: fc.nat(100),
+      sinceMs: fc.nat(100),
     }),
   ),
   { selector: ([key]) => key, maxLength: 7 },
@@ -81,10 +81,12 @@ test("retention and other Services' external IPs change neither the rank of the 
       for (const ip of taken)
         table.adopt({ terms: { key: `x/${ip}`, ports: [], sharing: "", backend: "" }, addresses: [ip] })
       const claims = new ClaimTable(isPlain ? 0 : 1_000)
-      claims.retention.merge(new Map(), new Map(stored), 100)
+      claims.setPools(pools)
+      const retained = stored.map(([key, claim]) => [key, [{ ...claim, cause: "retained" }]] as const)
+      claims.retention.merge(new Map(), new Map(retained), 100)
       if (!isPlain) claims.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs }), ""))
-      table.reserve(claims.takeChanges(pools))
-      return decideAllocation(web, table, claims.getHints(web, table.pools, 100)).decision.ingress as readonly Ip[]
+      table.reserve(claims.takeChanges())
+      return decideAllocation(web, table, claims.getHints(web, 100)).decision.ingress as readonly Ip[]
     }
     const [plain, actual] = [decide(true), decide(false)]
     const own = new Map(stored).get("ns/web")?.addresses
