@@ -33,7 +33,7 @@ export function selectDesiredPeers(
           session: buildSessionSettings(peer.session, nodeName),
           isDrained: isDrained || undefined,
           prefersShortHold: (hasOtherNodes && mayShortenHold(peer)) || undefined,
-          refusesShortHold: refusals.has(formatRouter(peer.session)) || undefined,
+          refusesShortHold: refusals.has(formatRouter(peer)) || undefined,
           hasBfd: peer.bfd && true,
           frr: peer.frr,
           from: peer.from,
@@ -46,9 +46,13 @@ export function selectDesiredPeers(
 export const mayShortenHold = ({ session, bfd, frr }: Peer): boolean =>
   session.hasDefaultTimers === true && bfd === undefined && frr === undefined
 
-export type Router = Pick<PeerSession, "address" | "vrf">
+/** One BGPPeer can stand for several routers, and one address for several programs. */
+export interface Router {
+  readonly name: string
+  readonly session: Pick<PeerSession, "address" | "vrf">
+}
 
-export const formatRouter = ({ address, vrf = "" }: Router): string => `${address}%${vrf}`
+export const formatRouter = ({ name, session: { address, vrf = "" } }: Router): string => `${name} ${address}%${vrf}`
 
 /** Returns the session settings with the password in plain text. */
 function buildSessionSettings({ password, ...settings }: PeerSession, nodeName: string): BgpPeerSettings {

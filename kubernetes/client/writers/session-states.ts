@@ -120,8 +120,8 @@ export async function listHoldRefusals(cluster: Pick<ApiClient, "request">, name
   const collection = { ...sessionStateCollection(namespace), labelSelector: `${labelNames.refusal}=true` }
   const listed = await requestList(cluster, collection, { signal: AbortSignal.timeout(1_000) })
   return (listed.ok ? listed.value.items : []).map((object) => {
-    const { peer, vrf } = getObjectAt(object, "status")
-    return { address: asString(peer), vrf: asString(vrf) }
+    const { peerName, peer, vrf } = getObjectAt(object, "status")
+    return { name: asString(peerName), session: { address: asString(peer), vrf: asString(vrf) } }
   })
 }
 

@@ -158,7 +158,9 @@ test("a refusal of the short hold time can be read from any node's object", asyn
     desired("node-1", { strict: { ...up, refusesShortHold: true }, other: { ...up, peer: "10.0.0.2" } }),
   )
   await until(() => summarize(server) === "node-1.other Established; node-1.strict Established", "both")
-  await eventually(t, async (t) => t.deepEqual(await read(), [{ address: "10.0.0.1", vrf: "" }]))
+  await eventually(t, async (t) =>
+    t.deepEqual(await read(), [{ name: "strict", session: { address: "10.0.0.1", vrf: "" } }]),
+  )
   api.setDesiredSessionStates(desired("node-1", { strict: { ...down, peer: "10.0.0.3" } }))
   await until(() => summarize(server) === "node-1.strict Active", "another router")
   t.deepEqual(await read(), [])

@@ -46,8 +46,18 @@ test("a refusal is kept for the BGP thread and the next speaker, and the status 
   await harness.kill("/speaker/peers")
   t.true(harness.peers()?.[0]?.refusesShortHold)
 
-  const next = await speaker({ gossip: "off", listRefusals: async () => [{ address: "10.0.0.254" }] })
+  const next = await speaker({
+    gossip: "off",
+    listRefusals: async () => [{ name: "router", session: { address: "10.0.0.254" } }],
+  })
   t.teardown(() => next.system.stop())
   const first = next.bgp.flat().find((message) => message.kind === "peers-update")
   t.true(first?.update.header?.[0]?.refusesShortHold)
+})
+
+test("a refusal does not count for another BGPPeer at the same address", async (t) => {
+  const listRefusals = async () => [{ name: "other-port", session: { address: "10.0.0.254" } }]
+  const harness = await speaker({ gossip: "off", listRefusals })
+  t.teardown(() => harness.system.stop())
+  t.like(harness.peers()?.[0], { name: "router", prefersShortHold: true, refusesShortHold: undefined })
 })
