@@ -1,14 +1,14 @@
 // Measures which network faults end a BGP session with the default hold time of 9 s. Each of five BIRDs for each length drops
 // all packets once, at a random moment between two KEEPALIVEs. Needs root, BIRD and nft, and takes half a minute:
 //
-//     unshare --net node bin/with-node.mjs test/bench/short-faults.ts [--seconds 5,6,6.5,7,7.5,8]
+//     unshare --net node bin/with-node.mjs test/bench/short-faults.ts [--seconds 3,3.5,4,5,8]
 import { setTimeout as sleep } from "node:timers/promises"
 import { runProgram } from "../../lab/run.ts"
 import { addLink, Bird, cleanUp } from "../support/session/routers.ts"
 import { startSpeaker } from "../support/session/system.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
-const options = parseBenchOptions({ seconds: [5, 6, 6.5, 7, 7.5, 8] })
+const options = parseBenchOptions({ seconds: [3, 3.5, 4, 5, 8] })
 const runs = options.seconds.flatMap((seconds) => Array.from({ length: 5 }, () => ({ seconds, link: addLink() })))
 const speaker = startSpeaker()
 

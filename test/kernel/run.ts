@@ -33,7 +33,11 @@ const packageByProgram = {
 }
 const timeoutMs = 90 * 60_000
 
-const missing = Object.entries(packageByProgram).filter(([program]) => spawnSync(program, ["--help"]).error)
+// Debian's package `busybox` needs libraries that the initrd lacks.
+const isDynamic = spawnSync("ldd", ["/bin/busybox"]).status === 0
+const missing = Object.entries(packageByProgram).filter(
+  ([program]) => spawnSync(program, ["--help"]).error !== undefined || (program === "busybox" && isDynamic),
+)
 if (missing.length > 0 || process.arch !== "x64") {
   console.error("The kernel tests need Debian on amd64.")
   if (missing.length > 0) console.error(`Run: apt-get install ${missing.map(([, name]) => name).join(" ")}`)
