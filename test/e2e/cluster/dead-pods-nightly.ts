@@ -190,27 +190,8 @@ try {
   assert.equal(detoured[0]?.broken, 0)
   await waitForAllBackends(cluster, web.ipv4)
 
-  step("it works while the API server is down")
-  await sleep(10_000)
-  const [apiServer] = cluster
-    .listControlPlanePrograms(layout.controlPlane.name)
-    .filter(({ name }) => name === "kube-apiserver")
-  await cluster.processes.kill("kube-apiserver")
-  await whileCutOff(victim, async () => {
-    await waitForRules(leader, "avoid the Pod", Boolean)
-    assert.deepEqual(await ask(web.ipv4), living)
-    await waitForRules(
-      leader,
-      "give up the detour",
-      (rules) => rules.includes(" drop") && !rules.includes("dnat to"),
-      150_000,
-    )
-  })
-  await waitForNoRules()
-  if (apiServer !== undefined) cluster.processes.start(apiServer)
-
   step("after a power loss, the commands tell who avoids whom, and the rules end when Kubernetes has removed the Pod")
-  await pollUntil("waiting for the speakers", 180_000, async () => (await troupe("status")).code === 0, 10_000)
+  await sleep(5_000)
   await cluster.powerOff(victim.name)
   await waitForRules(leader, "avoid the Pod", Boolean)
   const sentence = new RegExp(`${living.join(" and ")} send no new connections to the Pods of ${victim.name}`)
@@ -225,6 +206,16 @@ try {
   assert.match(events, new RegExp(`node/${victim.name} +${leader.name} gets no response`))
   await waitForRules(leader, "delete the rules", (rules) => rules === "", 120_000)
   assert.deepEqual(await ask(web.ipv4), living)
+
+  step("it works between the last two nodes while the API server is down")
+  await cluster.processes.kill("kube-apiserver")
+  await whileCutOff(third, async () => {
+    await waitForRules(leader, "avoid the Pod", Boolean)
+    assert.deepEqual(await ask(web.ipv4), [leader.name])
+    const isOnlyDrop = (rules: string) => rules.includes(" drop") && !rules.includes("dnat to")
+    await waitForRules(leader, "give up the detour", isOnlyDrop, 150_000)
+  })
+  await waitForRules(leader, "delete the rules", (rules) => rules === "")
   step("passed")
 } finally {
   await cluster.stop()
