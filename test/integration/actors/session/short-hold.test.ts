@@ -112,6 +112,17 @@ for (const name of isNightly ? ["BIRD", "FRR"] : []) {
     await until(() => !hasRoute(), "the end of the route", 30_000)
   })
 
+  live(`${name} keeps the route when the node's password changes, also without the Notification bit`, async (t) => {
+    const { link, hasRoute, keepsRoute } = await startRouter(t, name)
+    const peer = buildPeer(link)
+    const speaker = connect(t, peer)
+    await until(hasRoute, "the route")
+    t.like(await speaker.reached("router", "established"), { negotiated: { restart: { notifications: false } } })
+    speaker.want({ ...peer, session: { ...peer.session, password: "only-here" } })
+    t.true(await keepsRoute(10_000))
+    t.not(speaker.session("router")?.state, "established")
+  })
+
   live(`${name} is frozen for 20 s, and this side keeps the session`, async (t) => {
     const { link, router, hasRoute } = await startRouter(t, name)
     const speaker = connect(t, buildPeer(link))
