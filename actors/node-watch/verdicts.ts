@@ -26,6 +26,10 @@ export class Verdicts {
     return this.#suspects.dead
   }
 
+  getSilentMs(node: string): number {
+    return this.#suspects.getSilentMs(node)
+  }
+
   suspect(node: string): void {
     const wasIdle = this.#suspects.isIdle
     if (!this.#suspects.suspect(node)) return

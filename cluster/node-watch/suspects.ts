@@ -35,6 +35,10 @@ export class Suspects {
     return this.#ticks.has(node)
   }
 
+  getSilentMs(node: string): number {
+    return (this.#ticks.get(node) ?? 0) * tickMs
+  }
+
   /** Returns true if the node is a new suspect, to be probed at once. */
   suspect(node: string): boolean {
     if (!this.#trusted.has(node) || this.#ticks.has(node) || this.#ticks.size >= maxSuspects) return false

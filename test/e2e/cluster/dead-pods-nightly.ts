@@ -207,6 +207,17 @@ try {
   await waitForRules(leader, "delete the rules", (rules) => rules === "", 120_000)
   assert.deepEqual(await ask(web.ipv4), living)
 
+  step("heartbeats excuse a node whose firewall also stops gossip")
+  await onClient(`ip route add ${web.ipv4} via ${leader.address}`)
+  const closed = "meta l4proto { tcp, udp } th dport 7946 drop"
+  await runShellOnHost(
+    third,
+    `nft 'table inet closed { chain input { type filter hook input priority 0; ${closed}; }; }'`,
+  )
+  await assertNoVerdict(12)
+  await runShellOnHost(third, "nft delete table inet closed")
+  await sleep(12_000)
+
   step("it works between the last two nodes while the API server is down")
   await cluster.processes.kill("kube-apiserver")
   await whileCutOff(third, async () => {

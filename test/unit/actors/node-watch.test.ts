@@ -68,3 +68,15 @@ test("a verdict ends when Kubernetes has noticed, if no Pod is avoided", async (
   await it.pass(25_000)
   t.deepEqual(it.listAccusers("node-2"), [])
 })
+
+test("a firewall that later closes the whole port costs a wrong verdict only until Kubernetes could have confirmed it", async (t) => {
+  const it = await start(2, { onOneSegment: false })
+  it.blockGossip("node-2")
+  it.apiServer("away")
+  await it.pass(130_000)
+  it.apiServer("back")
+  await it.pass(110_000)
+  t.deepEqual(it.listAccusers("node-2"), ["node-1"])
+  await it.pass(15_000)
+  t.deepEqual(await it.watch("node-2", 10_000), [])
+})
