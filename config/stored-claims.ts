@@ -16,6 +16,7 @@ import type { ServiceKey } from "./objects.ts"
  *   default/web 192.0.2.1 retained 2026-01-01T00:00:00.000Z
  *   default/web 192.0.2.2 noted 2026-01-01T00:00:00.000Z
  *   default/web 192.0.2.3 request 9f86d081
+ *   default/web 192.0.2.4 request none:60303ae2
  */
 
 /** Addresses that a Service has, or that it has left together. `decisions/allocation/claim.ts` explains the causes. */
@@ -103,7 +104,7 @@ export function formatStoredClaims(all: StoredClaims, stored: ConfigMapData, nee
       if (cause === "displaced") lost.set(key, toRecord(claim))
       if (index === 0) records.set(key, toRecord(claim))
       else if (cause === "retained" || cause === "noted") others.push(formatLines(key, claim))
-      if (address && request && cause !== "retained" && (cause === "displaced" || needsRequest(address)))
+      if (address && request && cause !== "retained" && (cause === "displaced" || claim.addresses.some(needsRequest)))
         requests.push(`${key} ${address} request ${request}\n`)
     }
   const foreign = (stored["claims"] ?? "").split("\n").filter((line) => line !== "" && !linePattern.test(line))

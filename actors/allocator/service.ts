@@ -41,9 +41,9 @@ import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import { type Assignment, releasesAddress } from "../../decisions/allocation/sharing.ts"
 import {
   getRequestedIps,
+  getRequestedPool,
   getRequestedPools,
   getSharingConstraints,
-  isPoolRequestMet,
   poolAnnotation,
 } from "../../decisions/allocation/request.ts"
 import { abandonedEvent, addRemoval, isAbandoned, type Removals } from "../../decisions/allocation/removals.ts"
@@ -266,10 +266,9 @@ function countRemovals(
   context: Self,
 ): Removals | undefined {
   const { uid, annotations } = service
-  if (removals?.uid !== uid) return undefined
-  // A renamed pool leaves its former name there.
-  if (pendingWrite !== undefined || annotations[poolAnnotation] === removals.pool || isPoolRequestMet(service))
-    return removals
+  // If the Service requests a pool, the annotation proves that a renamed or split pool has met the request.
+  if (removals?.uid !== uid || getRequestedPool(service) !== "") return undefined
+  if (pendingWrite !== undefined || annotations[poolAnnotation] === removals.pool) return removals
   const next = addRemoval(removals, context.environment.clock.monotonicMs())
   if (next !== removals && isAbandoned(next))
     context.send(writer, { kind: "event", event: { key, uid, component: "metallb-controller", ...abandonedEvent } })

@@ -18,6 +18,7 @@ import {
   parseCurrentAddresses,
 } from "./request.ts"
 import { isReservedFor } from "./reserved.ts"
+import { joinRefusals } from "./wait-graph.ts"
 
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
 export type AllocationSteps<Outcome> = Generator<AllocationRequest, Outcome, PoolResponse>
@@ -37,11 +38,12 @@ export function* mayHave(
   const refusal = checkRules(context, addresses, wish)
   if (refusal !== undefined) return refusal
   // The pools know who has, still shows or claims an address.
+  const refusals: AllocationRefusal[] = []
   for (const request of buildAssignRequests(pools, { terms, addresses })) {
     const response = yield { ...request, dryRun: true, held: parseCurrentAddresses(service) }
-    if (!response.ok) return response.error
+    if (!response.ok) refusals.push(response.error)
   }
-  return undefined
+  return joinRefusals(refusals)
 }
 
 /** The part of `mayHave` that does not depend on other Services. */
@@ -76,7 +78,7 @@ export function checkRules(facts: Facts, addresses: readonly Ip[], wish: WishKin
       // The host that answers for an awaited or retained address may be the Service itself, in the old cluster.
       const isAnswered = use?.kind === "answered" || use?.kind === "api-server"
       const isBarred = wish === "awaited" || wish === "retained" ? barsReturn(use) : barsReturn(use) || isAnswered
-      const isNamed = wish === "requested" || wish === "additional" || wish === "reserved" || wish === "held"
+      const isNamed = wish === "requested" || wish === "additional" || wish === "reserved"
       if (use !== undefined && isBarred && !isNamed) return { kind: "address-barred", text: use.text }
     }
   return undefined

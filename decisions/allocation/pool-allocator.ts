@@ -20,6 +20,7 @@ import type { AllocationRefusal } from "./reasons.ts"
 import type { SharingConstraints } from "./sharing-constraints.ts"
 import { type Assignment, checkSharing } from "./sharing.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
+import { joinRefusals } from "./wait-graph.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** Address counts by family. A shared address counts once. */
@@ -116,13 +117,15 @@ export class PoolAllocator {
     { dryRun, held }: AssignOptions = {},
   ): Result<readonly Ip[], AllocationRefusal> {
     if (!addresses.every((address) => this.#has(address))) return err({ kind: "not-in-a-pool", addresses })
-    for (const address of addresses) {
-      const refusal =
-        held?.includes(address) === false
-          ? this.#checkUsers(terms, address)
-          : checkSharing(terms, address, this.#used.get(address)?.sharers ?? [])
-      if (refusal !== undefined) return err(refusal)
-    }
+    const refusal = joinRefusals(
+      addresses.flatMap(
+        (address) =>
+          (held?.includes(address) === false
+            ? this.#checkWish(terms, address)
+            : checkSharing(terms, address, this.#used.get(address)?.sharers ?? [])) ?? [],
+      ),
+    )
+    if (refusal !== undefined) return err(refusal)
     if (dryRun) return ok(addresses)
     this.release(terms.key)
     this.#record(terms, addresses)
@@ -312,6 +315,18 @@ export class PoolAllocator {
     const conflict = checkSharing(terms, address, [...sharers, ...holders])
     const claim = conflict ? undefined : findWinningClaim(terms.key, this.#listClaims(address), sharers)
     return claim ? { kind: "address-claimed", address, claim: { kind: claim.kind, service: claim.service } } : conflict
+  }
+
+  /** Like `#checkUsers`, but a conflict names its blockers, unless a claim would keep the Service out after they have left. */
+  #checkWish(terms: SharingConstraints, address: Ip): AllocationRefusal | undefined {
+    const refusal = this.#checkUsers(terms, address)
+    if (refusal?.kind !== "sharing-conflict" && refusal?.kind !== "port-in-use") return refusal
+    const users = [...(this.#used.get(address)?.sharers ?? []), ...(this.#claims.get(address)?.holders ?? [])]
+    const { staying = [], leaving = [] } = Object.groupBy(users, (user) =>
+      checkSharing(terms, address, [user]) ? "leaving" : "staying",
+    )
+    const isClaimed = findWinningClaim(terms.key, this.#listClaims(address), staying) !== undefined
+    return { ...refusal, blockers: isClaimed ? [] : leaving.map(({ key }) => key) }
   }
 
   #findLowest(terms: SharingConstraints, family: IpFamily, skip: readonly Ip[]): Ip | undefined {

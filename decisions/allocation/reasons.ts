@@ -32,8 +32,16 @@ export type AllocationRefusal =
        * `pods`: their traffic policies or selectors differ.
        */
       readonly cause: "key" | "pods"
+      /** The Services that have to leave for the wish to be met. Empty if it would be refused even then. */
+      readonly blockers?: readonly ServiceKey[]
     }
-  | { readonly kind: "port-in-use"; readonly address: Ip; readonly port: string; readonly holder: ServiceKey }
+  | {
+      readonly kind: "port-in-use"
+      readonly address: Ip
+      readonly port: string
+      readonly holder: ServiceKey
+      readonly blockers?: readonly ServiceKey[]
+    }
   /** The pool is exhausted in one of the `wanted` IP families. `free` lists the families that still have addresses. */
   | {
       readonly kind: "pool-exhausted"

@@ -55,7 +55,7 @@ export function requestsMove(service: ParsedService): boolean {
 }
 
 /** The digest of a Service that requests nothing. */
-const noRequest = "none"
+export const noRequest = "none"
 
 /** Returns a short word that changes with the pools and addresses that the Service requests. */
 export function digestRequest(service: ParsedService): string {

@@ -12,7 +12,7 @@ import { claimMs, isBinding, type OwnClaim } from "./claim.ts"
 import { findPool } from "./pool-index.ts"
 import { isVolatile } from "./renumber.ts"
 import { digestRequest, getRequestedIps, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
-import { ageClaim, getStrength, hasDeadline } from "./strength.ts"
+import { ageClaim, getStrength, hasDeadline, markRequest } from "./strength.ts"
 import { TenureLog } from "./tenure-log.ts"
 
 /** Beyond this number, a Service's oldest retained claims end. */
@@ -114,6 +114,7 @@ export class RetentionTable {
     const first = before.find((claim) => getStrength(claim, service, pools) === "displaced")
     const left = had.filter((ip) => !has.includes(ip) && !first?.addresses.includes(ip))
     const isDisplaced =
+      service.type === "LoadBalancer" &&
       left.some((ip) => !listed.includes(ip) && isOutside(ip)) &&
       (first?.addresses ?? []).every((ip) => listed.includes(ip))
     // An additional address is missed even if the main ones are settled, and if a restore has yet to create its pool.
@@ -125,12 +126,13 @@ export class RetentionTable {
     ]
 
     const request = digestRequest(service)
-    const origin = first ?? before.find(({ addresses }) => addresses.some((ip) => left.includes(ip)))
+    const origin = before.find(({ addresses }) => addresses.some((ip) => left.includes(ip)))
+    const digest = isSettled || awaited.length > 0 ? request : origin?.request
     const displaced = omitUndefined<StoredClaim>({
       cause: "displaced",
       addresses: missed,
       sinceMs: first?.sinceMs ?? nowMs,
-      request: isSettled || awaited.length > 0 ? request : origin?.request,
+      request: first && !isSettled ? first.request : digest && markRequest(digest, service),
     })
     const isOver = ({ cause, isAwaited }: StoredClaim) =>
       cause === "awaited" || isAwaited ? has.length > 0 : cause === "displaced" && (isSettled || missed.length > 0)

@@ -2,9 +2,16 @@ import { setOrDelete } from "../../common/collections.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 
-/** Returns the Services that are in the way because they have the address. */
+/** Returns the Services whose use of the addresses is all that refuses a wish. */
 export const listBlockers = (refusal: AllocationRefusal): readonly ServiceKey[] =>
-  refusal.kind === "sharing-conflict" ? refusal.others : refusal.kind === "port-in-use" ? [refusal.holder] : []
+  ("blockers" in refusal && refusal.blockers) || []
+
+/** Joins the refusals of a wish's addresses into the first. It has blockers only if each has some. */
+export function joinRefusals([first, ...others]: readonly AllocationRefusal[]): AllocationRefusal | undefined {
+  if (first === undefined || !("blockers" in first)) return first
+  const all = [first, ...others].map(listBlockers)
+  return { ...first, blockers: all.some(({ length }) => length === 0) ? [] : [...new Set(all.flat())] }
+}
 
 /** Which Services keep an address while they wait for that of another. A circle of them would wait for ever. */
 export class WaitGraph {
@@ -22,11 +29,16 @@ export class WaitGraph {
     return before.some((blocker) => !blockers.includes(blocker))
   }
 
-  /** Returns the Services that wait for this one, also by way of others. */
+  /** Returns the Services that wait for this one, also by way of others, and for nobody outside that group. */
   findWaiters(key: ServiceKey): ReadonlySet<ServiceKey> | undefined {
     if (!this.#waiters.has(key)) return undefined
-    const found = new Set(this.#waiters.get(key))
-    for (const waiter of found) for (const next of this.#waiters.get(waiter) ?? []) found.add(next)
-    return found
+    const found = this.#addWaiters(new Set([key]), key)
+    const stuck = [...found].filter((one) => one !== key && this.#blockers.get(one)?.some((other) => !found.has(other)))
+    return found.difference(this.#addWaiters(new Set(stuck), key))
+  }
+
+  #addWaiters(keys: Set<ServiceKey>, except: ServiceKey): Set<ServiceKey> {
+    for (const key of keys) for (const next of this.#waiters.get(key) ?? []) if (next !== except) keys.add(next)
+    return keys
   }
 }

@@ -10,7 +10,14 @@ import type { DecisionContext } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import { isOwnPool, listPrevious, listSuccessors } from "./renumber.ts"
-import { getRequestedPool, getRequestedPools, isPoolRequestMet, parseCurrentAddresses } from "./request.ts"
+import {
+  getRequestedPool,
+  getRequestedPools,
+  isPoolRequestMet,
+  parseCurrentAddresses,
+  parseRequestedAddresses,
+  requestsMove,
+} from "./request.ts"
 import { listReserved } from "./reserved.ts"
 import { isSlip } from "./slip.ts"
 import { listBlockers } from "./wait-graph.ts"
@@ -24,7 +31,9 @@ import { listBlockers } from "./wait-graph.ts"
  * 4. Its retained addresses.
  * 5. Free addresses (`free-address.ts`).
  *
- * If none is left, it is pending. But after a slip in its request, it keeps what it has.
+ * If none is left, it is pending. But after a slip in its request, it keeps what it has, or had before a restore
+ * (`findSlipAddresses`). It stays pending for a claim only while a restore lacks its pool, the address is being left, or its
+ * sharer has to get it first (`waitsFor`). Of Services that wait only for each other's addresses, one lets go (`isSwap`).
  */
 
 export interface Wishes {
@@ -44,7 +53,7 @@ export function* grantFirstWish(context: DecisionContext, wishes: Wishes): Alloc
     const granted = yield* grantClaim(context, claim, options, kept)
     if (granted === undefined) continue
     if (granted.ok || waitsFor(context, claim, granted.error, kept)) return granted
-    const mayClear = listBlockers(granted.error).length > 0 || granted.error.kind === "address-claimed"
+    const mayClear = "blockers" in granted.error || granted.error.kind === "address-claimed"
     if (claim.kind === "reserved" || (kept.length > 0 && mayClear))
       reasons.push({ kind: "claim-unmet", addresses: claim.addresses, refusal: granted.error })
   }
@@ -87,6 +96,7 @@ export function* findSlipAddresses(
   // A Service that lists its address as an additional one is being renumbered, and hides nothing.
   if (held.some((address) => listAdditional(service).includes(address))) return held
   if (held.length > 0) return isSlip(service, held, pools) && !isSwap(context, refusal) ? held : []
+  if (!requestsMove(service) && parseRequestedAddresses(service).ok) return []
   const claim = listClaims(context, options).find(({ kind }) => kind === "awaited" || kind === "displaced")
   return claim && isSlip(service, claim.addresses, pools) && !(yield* mayHave(context, claim.addresses, "held"))
     ? claim.addresses

@@ -120,7 +120,8 @@ test("displaced Services and the history have keys of their own, so `assignments
     retention: "1h0m0s",
     assignments: "ns/web 203.0.113.1\n",
     displaced: "ns/web 198.51.100.1 2026-01-01T00:00:20.100Z\n",
-    claims: "ns/web 198.51.100.1 request none\n",
+    claims:
+      /^ns\/web 198.51.100.1 request none:[\da-f]{8}\n$/.exec(store.stored?.data["claims"] ?? "")?.[0] ?? "a line",
     history,
   })
   t.is(parseAddressHistory(history).tenures.map(formatTenure).join(""), history)

@@ -50,8 +50,8 @@ for (const victim of [
     for (const [key, all] of statuses) t.true(all.length <= 2, `${key}: ${all.join(" → ")}`)
   })
 
-// In the last three, a Service gives up its request for a manual pool while that pool is missing.
-for (const seed of [...Array.from({ length: 12 }, (_, i) => i + 1), 83, 114, 175_206_072])
+// The later seeds have a manual pool that returns for a Service that no longer requests it.
+for (const seed of [...Array.from({ length: 12 }, (_, i) => i + 1), 83, 114, 175_206_072, 809_835_969, 809_836_690])
   test.serial(`faults during Service churn never duplicate, move or give away an address; seed ${seed}`, async (t) => {
     t.deepEqual((await playChaos(seed)).violations, [])
   })

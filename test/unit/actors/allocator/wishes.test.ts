@@ -285,3 +285,69 @@ test("a Service whose IPv6 range returns keeps its IPv4 address in the first pla
   await setPools({ p: nine, six: ["fc00::1/128"] })
   t.is(addressOf("web"), "10.0.0.1 fc00::1")
 })
+
+const sharing = (port: number) => ({
+  annotations: { "metallb.io/allow-shared-ip": "k" },
+  ports: [{ protocol: "TCP", port }],
+})
+
+for (const [reservations, expected] of [
+  ["ns/a=10.0.0.2, ns/b=10.0.0.1", ["10.0.0.1", "10.0.0.2", "10.0.0.1"]],
+  ["ns/a=10.0.0.2, ns/b=10.0.0.1, ns/c=10.0.0.2", ["10.0.0.2", "10.0.0.1", "10.0.0.2"]],
+] as const)
+  test(`a Service swaps with two sharers only if both leave: ${reservations}`, async (t) => {
+    const { create, setPools, addressOf } = await start(t, office)
+    await create("a", sharing(80))
+    await create("b")
+    await create("c", sharing(81))
+    await setPools(marked({ reservations }), 1_000)
+    t.deepEqual(["a", "b", "c"].map(addressOf), [...expected])
+  })
+
+for (const reservations of ["ns/z=10.0.0.2", "ns/a=10.0.0.1"])
+  test(`no Service lets go for a swap that the reservation ${reservations} would stop`, async (t) => {
+    const { create, annotate, setPools, addressOf } = await start(t, office)
+    for (const name of ["a", "b"]) await create(name)
+    await setPools(marked({ reservations }))
+    await annotate("a", at("10.0.0.2"))
+    await annotate("b", at("10.0.0.1"))
+    t.deepEqual(["a", "b"].map(addressOf), ["10.0.0.1", "10.0.0.2"])
+  })
+
+test("no Service lets go for a swap of which only one family can be met", async (t) => {
+  const { create, annotate, addressOf } = await start(t, { p: [...nine, "fc00::1-fc00::9"] })
+  for (const name of ["a", "b", "c"]) await create(name, dualStack)
+  await annotate("a", at("10.0.0.2,fc00::3"))
+  await annotate("b", at("10.0.0.1,fc00::2"))
+  t.deepEqual(["a", "b"].map(addressOf), ["10.0.0.1 fc00::1", "10.0.0.2 fc00::2"])
+})
+
+for (const annotations of [{}, at("10.0.0.50")])
+  test(`an awaited Service gets no node's address from a full pool: ${JSON.stringify(annotations)}`, async (t) => {
+    const { api, store, advance, create } = await start(t, { p: ["10.0.0.1-10.0.0.2"] })
+    api.putNode({ ...node("n1"), internalIPs: [ip("10.0.0.1")] })
+    await create("other")
+    store.replace({ assignments: "ns/other 10.0.0.2\nns/web 10.0.0.1\n" })
+    await advance(2_000)
+    t.is(await create("web", { annotations }), "")
+  })
+
+test("a Service whose owner keeps removing its pool's name survives the rename of the pool that it requests", async (t) => {
+  const { create, annotate, setPools, addressOf } = await start(t, office)
+  await create("web", { annotations: inPool("office") })
+  for (let times = 0; times < 4; times++) await annotate("web", { "metallb.io/ip-allocated-from-pool": undefined })
+  await setPools({ renamed: nine }, graceMs + 100)
+  t.is(addressOf("web"), "10.0.0.1")
+})
+
+for (const isRecreated of [false, true])
+  test(`without a request, a Service ${isRecreated ? "that is created again stays out of" : "returns to"} the manual pool that it was displaced from`, async (t) => {
+    const { create, annotate, remove, setPools, restart, addressOf } = await start(t, { ...office, manual })
+    await create("web", { annotations: inPool("manual") })
+    await annotate("web", { "metallb.io/address-pool": undefined })
+    await setPools(office, graceMs + 2_000)
+    if (isRecreated) await remove("web").then(() => create("web"))
+    await restart()
+    await setPools({ ...office, manual })
+    t.is(addressOf("web"), isRecreated ? "10.0.0.1" : "198.51.100.1")
+  })
