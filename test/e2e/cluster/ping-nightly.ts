@@ -1,5 +1,5 @@
 // Service addresses answer ping on a real cluster of one node, also on an interface without an address, until that is turned off.
-// It needs root and takes about two minutes.
+// It needs root and takes about three minutes.
 import assert from "node:assert/strict"
 import { buildLayer2Pool } from "../../../lab/objects.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
@@ -50,7 +50,7 @@ try {
   await waitForService(cluster, web)
   const { code, out } = await troupe("status")
   assert.equal(code, 0)
-  assert.match(out.replaceAll(/\s+/g, " "), /do not answer ping because the speaker lacks the capability NET_ADMIN/)
+  assert.match(out, /ping +not answered because the speaker lacks the capability NET_ADMIN/)
   console.log("passed")
 } finally {
   await cluster.stop()
