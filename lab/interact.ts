@@ -8,7 +8,7 @@ import type { TestLab } from "./lab.ts"
 import type { Host } from "./layout.ts"
 import { getDebugSocketPath } from "../command/admin/connect/local-labs.ts"
 import { buildService, systemNamespace } from "./objects.ts"
-import { type LabState, readLabState } from "./observe.ts"
+import { createLabObserver, type LabState } from "./observe.ts"
 import { listLabHints } from "./view.ts"
 import { pollUntil } from "./wait.ts"
 
@@ -25,12 +25,13 @@ export async function runInteractiveLab(
   await lab.kube.apply(buildService("web", undefined, true))
   if (lab.hasRouter) await lab.kube.apply(buildService("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
+    const readState = createLabObserver(lab)
     // The first screen would call the Services broken. If they take too long, it does, and says why.
     console.log("Waiting for the Services to answer …")
-    const isUp = async () => stopped.aborted || (await readLabState(lab)).services.every(({ ok }) => ok)
+    const isUp = async () => stopped.aborted || (await readState()).services.every(({ ok }) => ok)
     await pollUntil("waiting for the Services", 20_000, isUp, 200).catch(() => undefined)
     const options = { lab: lab.layout.name, troupeNamespace: systemNamespace }
-    const observeLab = async () => toScreenContent(lab.layout.nodes, await readLabState(lab))
+    const observeLab = async () => toScreenContent(lab.layout.nodes, await readState())
     await runTop(options, stopped, {
       observe: observeLab,
       keys: defineKeys(lab, []),
@@ -87,9 +88,10 @@ export function describeChanges(before: LabState, after: LabState): readonly str
 
 async function printChanges(lab: TestLab, stopped: AbortSignal): Promise<void> {
   for (const line of listLabHints(lab)) console.log(line)
+  const readState = createLabObserver(lab)
   let previous: LabState = { services: [], routes: [] }
   while (!stopped.aborted) {
-    const observed = await readLabState(lab).catch(() => previous)
+    const observed = await readState().catch(() => previous)
     for (const line of describeChanges(previous, observed)) console.log(line)
     previous = observed
     await setTimeout(500, undefined, { signal: stopped }).catch(() => undefined)

@@ -1,4 +1,3 @@
-import type { LabObject } from "./kube.ts"
 import type { TestLab } from "./lab.ts"
 import { type RouterRoute, readRouterRoutes } from "./router.ts"
 import type { Service } from "../kubernetes/objects.ts"
@@ -22,30 +21,50 @@ interface ServiceReachability {
   readonly ok: boolean
 }
 
-/** Sends an HTTP request from the lab's client to every Service address, and reads the BGP routes of the lab's router. */
-export async function readLabState(lab: TestLab): Promise<LabState> {
-  const [services, routes] = await Promise.all([
-    lab.kube.list("/api/v1/services"),
-    lab.hasRouter ? readRouterRoutes(lab.layout) : [],
-  ])
-  const balanced = services.filter(({ spec }: Service) => spec?.type === "LoadBalancer")
-  return {
-    services: await Promise.all(
-      balanced.flatMap((service) => {
+/** Each request starts two programs from the process that also serves the API and the page. */
+export const maxRequests = 8
+
+type ObservedLab = Pick<TestLab, "kube" | "hasRouter" | "layout" | "network" | "macs">
+
+/**
+ * Returns a function that reads the lab's state. Each call sends an HTTP request from the lab's client to the Service `web`, and to
+ * the addresses that have waited longest for one. The others keep their last result, or are left out until they have one.
+ */
+export function createLabObserver(lab: ObservedLab): () => Promise<LabState> {
+  const results = new Map<string, { readonly round: number; readonly result: ServiceReachability }>()
+  let round = 0
+  return async () => {
+    const [services, routes] = await Promise.all([
+      lab.kube.list("/api/v1/services"),
+      lab.hasRouter ? readRouterRoutes(lab.layout) : [],
+    ])
+    const targets = services
+      .filter(({ spec }: Service) => spec?.type === "LoadBalancer")
+      .flatMap((service) => {
+        const { name, namespace } = service.metadata
         const ips = getServiceIps(service)
-        return (ips.length === 0 ? [undefined] : ips).map((ip) => observeService(lab, service, ip))
-      }),
-    ),
-    routes,
+        const label = namespace === "default" ? name : `${namespace}/${name}`
+        return (ips.length === 0 ? [undefined] : ips).map((ip) => ({ id: `${label} ${ip}`, name: label, ip }))
+      })
+    const ids = new Set(targets.map(({ id }) => id))
+    for (const id of results.keys()) if (!ids.has(id)) results.delete(id)
+
+    const rank = ({ id, name }: (typeof targets)[number]) => (name === "web" ? -1 : (results.get(id)?.round ?? 0))
+    const { pending = [], assigned = [] } = Object.groupBy(targets, ({ ip }) => (ip ? "assigned" : "pending"))
+    const due = [...pending, ...assigned.sort((a, b) => rank(a) - rank(b)).slice(0, maxRequests)]
+    round++
+    await Promise.all(
+      due.map(async ({ id, name, ip }) => results.set(id, { round, result: await observeService(lab, name, ip) })),
+    )
+    return { services: targets.flatMap(({ id }) => results.get(id)?.result ?? []), routes }
   }
 }
 
-async function observeService(lab: TestLab, service: LabObject, ip: string | undefined): Promise<ServiceReachability> {
-  const { name, namespace } = service.metadata
+async function observeService(lab: ObservedLab, name: string, ip: string | undefined): Promise<ServiceReachability> {
   const fetched = ip === undefined ? undefined : isAccepted(lab, ip) ? await lab.network.client.request(ip, 1) : untried
   const mac = isOnLabSegment(ip) ? await lab.network.client.getLearnedMac(ip) : undefined
   return {
-    name: namespace === "default" ? name : `${namespace}/${name}`,
+    name,
     ip,
     arp: mac === undefined ? undefined : (lab.macs.get(mac) ?? mac),
     answer: fetched?.text,
@@ -56,7 +75,7 @@ async function observeService(lab: TestLab, service: LabObject, ip: string | und
 const untried = { ok: false, text: "not tried: outside the lab's ranges" }
 
 /** The lab's nodes accept only these ranges. Requests for another address would only disturb an experiment with it. */
-function isAccepted({ layout: { subnets }, network }: TestLab, text: string): boolean {
+function isAccepted({ layout: { subnets }, network }: ObservedLab, text: string): boolean {
   const ranges = [subnets.layer2, subnets.layer2v6, subnets.bgp, subnets.bgp6].flatMap((one) => parsePrefix(one) ?? [])
   const ip = parseIp(text)
   return network.kind === "simulated" || ranges.some((range) => ip !== undefined && prefixContains(range, ip))
