@@ -16,6 +16,7 @@ import {
   toObjectError,
 } from "./check-built-in.ts"
 import { getObjectId, isMetalLBResource, isService } from "./objects.ts"
+import type { Manifest } from "./parse.ts"
 
 export interface ObjectCheck {
   readonly errors: readonly ObjectError[]
@@ -107,15 +108,17 @@ function validateBody(schema: OpenApiSchema, body: JsonObject) {
  * Returns an error if a MetalLB resource is outside Troupe's namespace. The error's first line is the same as the admission
  * webhook's message.
  */
-export const checkNamespace = (object: JsonObject, installNamespace: string): readonly ObjectError[] =>
-  isMetalLBResource(object) && getObjectId(object, installNamespace).namespace !== installNamespace
-    ? [
-        {
-          path: "metadata.namespace",
-          text: `resource must be created in ${installNamespace} namespace\nUse --troupe-namespace if Troupe runs in another one.`,
-        },
-      ]
-    : []
+export function checkNamespace(
+  { object, lacksNamespace }: Pick<Manifest, "object" | "lacksNamespace">,
+  installNamespace: string,
+): readonly ObjectError[] {
+  const { namespace } = getObjectId(object, installNamespace)
+  if (!isMetalLBResource(object) || namespace === installNamespace) return []
+  const advice = lacksNamespace
+    ? `It names no namespace, so kubectl would send it to namespace ${namespace}, where Troupe ignores it. Add the namespace to the manifest. If your tool supplies it, use --assume-troupe-namespace.`
+    : "Use --troupe-namespace if Troupe runs in another one."
+  return [{ path: "metadata.namespace", text: `resource must be created in ${installNamespace} namespace\n${advice}` }]
+}
 
 const describeUnknownKind = (kind: string): string =>
   kind === "AddressPool"

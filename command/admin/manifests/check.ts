@@ -8,6 +8,7 @@ import { listSources } from "../address-sources.ts"
 import { dropEmptyFields } from "./apply.ts"
 import { checkNamespace, checkObject } from "./check-object.ts"
 import { withExampleNodes } from "./example-nodes.ts"
+import { nameQuotedLookalike, withHint } from "./lookalikes.ts"
 import { parseClusterObjects } from "./parse-objects.ts"
 import { getObjectId, formatObjectId, isMetalLBResource, isService, toObjectKey, type ObjectId } from "./objects.ts"
 import type { FileError, Manifest } from "./parse.ts"
@@ -79,7 +80,7 @@ export function checkManifests(
     const { errors, warnings, isReadable } = checkObject(manifest.object, manifest.file === undefined)
     for (const { path, text } of errors) add("error", manifest, path, text)
     for (const { path, text } of warnings) add("warning", manifest, path, text)
-    for (const { path, text } of checkNamespace(manifest.object, installNamespace)) add("error", manifest, path, text)
+    for (const { path, text } of checkNamespace(manifest, installNamespace)) add("error", manifest, path, text)
 
     const before = known.get(key)
     if (before !== undefined && isMetalLBResource(manifest.object)) {
@@ -203,13 +204,15 @@ function createFinding(
     ? getObjectId(manifest.object, installNamespace)
     : object && { ...object, namespace: installNamespace }
   const file = manifest?.file
+  const line = file === undefined ? undefined : (manifest?.findLine(path) ?? 1)
+  const hint = severity === "error" && line !== undefined ? manifest?.findLookalike?.(line) : undefined
   return omitUndefined({
     severity,
     file,
-    line: file === undefined ? undefined : (manifest?.findLine(path) ?? 1),
+    line,
     object: id && formatObjectId(id),
     field: path === "" ? undefined : path,
-    text,
+    text: withHint(text, hint ?? nameQuotedLookalike(text)),
   })
 }
 

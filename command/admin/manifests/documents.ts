@@ -16,8 +16,8 @@ export const createBudget = (): Budget => ({ nodes: maxNodes, characters: maxByt
 /** Returns the line, from 1, of a field such as `spec.addresses[0]`, or of its closest parent that exists. */
 export type LineFinder = (path: string) => number
 
-/** A document's value, or why it has none. `repeated` is the line of a key that its map already has. */
-export type Document = { readonly text: string; readonly findLine: LineFinder } & (
+/** A document's value, or why it has none. It begins on `line`, and `repeated` is the line of a key that its map already has. */
+export type Document = { readonly text: string; readonly line: number; readonly findLine: LineFinder } & (
   | { readonly value: unknown; readonly repeated?: number | undefined }
   | { readonly error: string }
 )
@@ -49,7 +49,7 @@ export function* readDocuments(text: string, budget: Budget): Iterable<Document>
     yield readDocument(take(index), budget)
     const part = take(index + separator.length)
     if (!/^---\s*(?:#|$)/.test(separator))
-      yield { text: separator, findLine: () => part.line, error: "only a comment may follow ---" }
+      yield { text: separator, line: part.line, findLine: () => part.line, error: "only a comment may follow ---" }
   }
   yield readDocument(take(text.length), budget)
 }
@@ -90,15 +90,15 @@ function readDocument(
   const parsed = json !== undefined && "reason" in yaml ? { value: json } : yaml
   if ("reason" in parsed) {
     if (parsed.reason.includes("maxDepth")) throw tooDeep()
-    return { text, findLine: () => line + parsed.line, error: parsed.reason }
+    return { text, line, findLine: () => line + parsed.line, error: parsed.reason }
   }
 
   const { value = null, repeated } = parsed as { value?: unknown; repeated?: number }
   const hasMapAsKey = spend(value, budget, 0)
   let find: LineFinder | undefined
   const findLine: LineFinder = (path) => line + (find ??= indexLines(text))(path)
-  if (hasMapAsKey) return { text, findLine, error: "a key is a map. Quote a value that starts with a brace" }
-  return { text, findLine, value, repeated: repeated === undefined ? undefined : line + repeated }
+  if (hasMapAsKey) return { text, line, findLine, error: "a key is a map. Quote a value that starts with a brace" }
+  return { text, line, findLine, value, repeated: repeated === undefined ? undefined : line + repeated }
 }
 
 /** Charges a value to the budget. Returns true if one of its keys was a map, as in `{{ name }}`. */

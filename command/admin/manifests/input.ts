@@ -3,6 +3,7 @@ import { exitCode } from "../../../common/exit-code.ts"
 import { asString, asStringArray, getObjectAt, type JsonObject } from "../../../common/json.ts"
 import { shell } from "../../../common/plain-text.ts"
 import { formatList, inflect, pluralize } from "../../../diagnosis/text.ts"
+import { adviseOnBuild, kustomizationNames } from "./kustomize.ts"
 import { isMetalLBResource, isService } from "./objects.ts"
 import { type FileError, type ManifestSource, type ParsedManifests, parseManifests, renderAdvice } from "./parse.ts"
 import { parseYaml } from "./yaml.ts"
@@ -12,17 +13,18 @@ import { parseYaml } from "./yaml.ts"
  * @param isWhole True if it matters which objects are absent.
  */
 export function readInput(sources: readonly ManifestSource[], isWhole = false): ParsedManifests {
-  const isKustomization = ({ name }: ManifestSource) => /^kustomization\.ya?ml$/.test(path.basename(name))
+  const isKustomization = ({ name }: ManifestSource) => kustomizationNames.includes(path.basename(name))
   const unbuilt = sources.filter((source) => isKustomization(source) && (isWhole || !isPlainList(source, sources)))
   const isIn = ({ name }: ManifestSource, kustomization: ManifestSource) =>
     path.resolve(name).startsWith(path.resolve(kustomization.name, "..") + path.sep)
   const builds = unbuilt
     .filter((one) => !unbuilt.some((other) => other !== one && isIn(one, other)))
-    .map(({ name }) => ({
-      file: name,
-      line: 1,
-      text: shell`Only kubectl kustomize knows what this folder holds. In place of -f, pass -k with the folder that you sync (an overlay, not its base), such as: -k ${path.dirname(name)}`,
-    }))
+    .map(({ name, text }) => {
+      const advice =
+        adviseOnBuild(path.dirname(name), text) ??
+        shell`In place of -f, pass -k with the folder that you sync (an overlay, not its base), such as: -k ${path.dirname(name)}`
+      return { file: name, line: 1, text: `Only kubectl kustomize knows what this folder holds. ${advice}` }
+    })
 
   const parsed = parseManifests(sources.filter((one) => !isKustomization(one) && !unbuilt.some((at) => isIn(one, at))))
   const unchecked = [...builds, ...parsed.unchecked]
@@ -41,7 +43,7 @@ export function readInput(sources: readonly ManifestSource[], isWhole = false): 
 function isPlainList({ name, text }: ManifestSource, sources: readonly ManifestSource[]): boolean {
   const { apiVersion: _, kind: __, resources, ...rest } = getObjectAt(parseYaml(text), "value")
   const read = new Set(sources.map((one) => path.resolve(one.name)))
-  const isRead = (file: string) => read.has(file) || read.has(path.join(file, "kustomization.yaml"))
+  const isRead = (file: string) => read.has(file) || kustomizationNames.some((one) => read.has(path.join(file, one)))
   const files = asStringArray(resources).map((file) => path.resolve(name, "..", file))
   const own = path.resolve(name)
   const isListed = (file: string) =>

@@ -1,6 +1,7 @@
 import { asString, getObjectAt, isObject, type JsonObject } from "../../../common/json.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { createBudget, type Document, type LineFinder, readDocuments } from "./documents.ts"
+import { findLookalike, withHint } from "./lookalikes.ts"
 
 /** The content of a file, of standard input or of a build. */
 export interface ManifestSource {
@@ -15,6 +16,10 @@ export interface Manifest {
   readonly file: string
   readonly object: JsonObject
   readonly findLine: LineFinder
+  /** Names a pasted character that may have caused an error on this line. */
+  readonly findLookalike?: (line: number) => string | undefined
+  /** Set if the object's namespace is not written in its file. */
+  readonly lacksNamespace?: true
 }
 
 /** A remark on a line of a file. Lines start at 1. */
@@ -54,8 +59,10 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
   const skipped: string[] = []
   const budget = createBudget()
 
-  function addObjects(file: string, value: unknown, findLine: LineFinder): void {
-    const add = (list: FileError[], text: string) => void list.push({ file, line: findLine(""), text })
+  function addObjects(file: string, value: unknown, findLine: LineFinder, document: Document): void {
+    const findPasted = (line?: number) => findLookalike(document.text, document.line, line)
+    const add = (list: FileError[], text: string) =>
+      void list.push({ file, line: findLine(""), text: withHint(text, list === errors ? findPasted() : undefined) })
     if (manifests.length + errors.length >= maxObjects)
       throw new UserError(`the input has more than ${maxObjects} objects`)
     if (isPatch(value)) return add(unchecked, renderAdvice.patch)
@@ -63,14 +70,14 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
     const { apiVersion, kind, items } = value
     if (typeof kind !== "string" || kind === "") return add(errors, "the object has no kind")
     if (typeof apiVersion !== "string" || apiVersion === "") return add(errors, `the ${kind} has no apiVersion`)
-    if (!Array.isArray(items)) return void manifests.push({ file, object: value, findLine })
+    if (!Array.isArray(items)) return void manifests.push({ file, object: value, findLine, findLookalike: findPasted })
     // kubectl would apply the items in place of the object, or refuse its kind.
     if (!kind.endsWith("List")) return add(errors, `the ${kind} has items, so its kind must be List`)
 
     for (const [index, item] of items.entries()) {
       // The items of a typed list, such as a ServiceList, may omit `kind` and `apiVersion`.
       const whole = isObject(item) && kind !== "List" ? { apiVersion, kind: kind.replace(/List$/, ""), ...item } : item
-      addObjects(file, whole, (path) => findLine(`items[${index}].${path}`))
+      addObjects(file, whole, (path) => findLine(`items[${index}].${path}`), document)
     }
   }
 
@@ -78,14 +85,15 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
     if ("error" in document) {
       const remedy = document.text.includes("{{") ? "template" : document.text.includes("${") ? "variable" : undefined
       const at = { file, line: document.findLine("") }
-      if (remedy === undefined) errors.push({ ...at, text: `not YAML: ${document.error}` })
+      const hint = findLookalike(document.text, document.line, at.line) ?? findLookalike(document.text, document.line)
+      if (remedy === undefined) errors.push({ ...at, text: withHint(`not YAML: ${document.error}`, hint) })
       else unchecked.push({ ...at, text: `not YAML: ${document.error}\n${renderAdvice[remedy]}` })
       return
     }
     const { value, findLine, repeated } = document
     if (repeated)
       warnings.push({ file, line: repeated, text: "a map has this key twice, and only the last one counts" })
-    addObjects(file, value, findLine)
+    addObjects(file, value, findLine, document)
   }
 
   for (const { name: file, text, isFound } of sources)

@@ -1,11 +1,11 @@
-import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js"
 import { describeSystemError } from "../../../common/output.ts"
-import { shell, truncateText } from "../../../common/plain-text.ts"
+import { shell } from "../../../common/plain-text.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { maxBytes } from "./documents.ts"
+import { buildKustomization, kustomizationNames } from "./kustomize.ts"
 import type { ManifestSource } from "./parse.ts"
 
 const maxFiles = 10_000
@@ -34,7 +34,11 @@ export async function readManifestSources(
     else
       for (const file of listFiles(argument, isRecursive))
         add(file, await readBytes(file, fs.createReadStream(file), left), file !== argument)
-  for (const folder of kustomizations) add(shell`kubectl kustomize ${folder}`, await build(folder, left))
+  for (const folder of kustomizations) {
+    const [command, output] = [shell`kubectl kustomize ${folder}`, await buildKustomization(folder, left)]
+    if (output === undefined) throw tooLarge(command)
+    add(command, output)
+  }
   return sources
 }
 
@@ -55,20 +59,6 @@ async function readBytes(name: string, stream: AsyncIterable<Buffer>, limitBytes
   return Buffer.concat(chunks)
 }
 
-const build = (folder: string, maxBuffer: number): Promise<Buffer> =>
-  new Promise((resolve, reject) =>
-    execFile("kubectl", ["kustomize", "--", folder], { encoding: "buffer", maxBuffer }, (error, output, errors) => {
-      const command = shell`kubectl kustomize ${folder}`
-      if (error === null) return resolve(output)
-      if (error.code === "ERR_CHILD_PROCESS_STDIO_MAXBUFFER") return reject(tooLarge(command))
-      if (error.code === "ENOENT")
-        return reject(new UserError("The option -k needs kubectl, which is not on the PATH."))
-      // Warnings start with #. The lines after the error's first can quote a Secret.
-      const [reason = "Run it to see why."] = /^[^#\n].*/m.exec(errors.toString()) ?? []
-      reject(new UserError(`${command} has failed. ${truncateText(reason, 600)}`))
-    }),
-  )
-
 function listFiles(argument: string, isRecursive: boolean): readonly string[] {
   if (!readOrThrow(argument, () => fs.statSync(argument)).isDirectory()) return [argument]
   // Like kubectl, this follows links to files, but not to folders.
@@ -78,7 +68,7 @@ function listFiles(argument: string, isRecursive: boolean): readonly string[] {
       .flatMap((entry) => {
         const file = path.join(folder, entry.name)
         if (entry.isDirectory()) return isRecursive ? walk(file) : []
-        return /\.(?:ya?ml|json)$/i.test(entry.name) ? [file] : []
+        return /\.(?:ya?ml|json)$/i.test(entry.name) || kustomizationNames.includes(entry.name) ? [file] : []
       })
   // A mounted ConfigMap has each file twice: in a subfolder, and as a link.
   const files = new Map(walk(argument).map((file) => [readOrThrow(file, () => fs.realpathSync(file)), file]))

@@ -1,8 +1,11 @@
-import { getObjectAt } from "../../../common/json.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import { withNamespace } from "../manifests/default-namespace.ts"
 import { formatFileError } from "../manifests/input.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
+import { nameQuotedLookalike, withHint } from "../manifests/lookalikes.ts"
+import { formatObjectId, getObjectId } from "../manifests/objects.ts"
 import type { Manifest, ParsedManifests } from "../manifests/parse.ts"
+import type { PlanError } from "./apply-all.ts"
 import { dryRunAll } from "./dry-run.ts"
 import { type Plan, planChanges } from "./plan.ts"
 import type { PlanObjects } from "./read-objects.ts"
@@ -11,6 +14,7 @@ export interface PlanInputOptions {
   readonly installNamespace: string
   /** The namespace for objects that name none. Default: that of `present`. */
   readonly namespace?: string | undefined
+  readonly assumeTroupeNamespace?: boolean
   readonly lbClass?: string | undefined
   readonly prune?: boolean
   /** Absent if the present objects come from files. */
@@ -24,7 +28,7 @@ export async function planInput(
   options: PlanInputOptions,
 ): Promise<Plan> {
   const { installNamespace, namespace = present.namespace, lbClass, prune = false, cluster } = options
-  const manifests = input.manifests.map((manifest) => withNamespace(manifest, namespace))
+  const manifests = input.manifests.map((manifest) => withNamespace(manifest, { ...options, namespace }))
   const plan = planChanges(present.objects, manifests, {
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(present.objects.values(), installNamespace),
@@ -32,18 +36,24 @@ export async function planInput(
     prune,
     dryRuns: cluster ? await dryRunAll(cluster, manifests, { namespace, installNamespace }) : new Map(),
   })
-  return { ...plan, notes: [...present.warnings, ...input.warnings.map(formatFileError), ...plan.notes] }
+  const services = plan.services.map((change) => {
+    const hint = change.pending && nameQuotedLookalike(change.addresses.reasons.join())
+    return hint ? { ...change, notes: [...change.notes, hint] } : change
+  })
+  return {
+    ...plan,
+    errors: explainErrors(plan.errors, manifests, installNamespace),
+    services,
+    notes: [...present.warnings, ...input.warnings.map(formatFileError), ...plan.notes],
+  }
 }
 
-function withNamespace(manifest: Manifest, namespace: string): Manifest {
-  const { object } = manifest
-  if (object["kind"] !== "Service" && object["kind"] !== "EndpointSlice") return manifest
-  const metadata = getObjectAt(object, "metadata")
-  return {
-    ...manifest,
-    object: {
-      ...object,
-      metadata: { ...metadata, namespace: (metadata["namespace"] ?? "") === "" ? namespace : metadata["namespace"] },
-    },
-  }
+/** Names a pasted character that may have caused an error. */
+function explainErrors(errors: readonly PlanError[], manifests: readonly Manifest[], installNamespace: string) {
+  const sources = new Map(manifests.map((one) => [formatObjectId(getObjectId(one.object, installNamespace)), one]))
+  return errors.map((error) => {
+    const source = sources.get(error.object)
+    const hint = source?.findLookalike?.(source.findLine(error.field ?? "")) ?? nameQuotedLookalike(error.text)
+    return { ...error, text: withHint(error.text, hint) }
+  })
 }

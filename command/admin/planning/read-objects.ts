@@ -8,7 +8,7 @@ import type { Manifest } from "../manifests/parse.ts"
 /** The objects that a plan starts from. `warnings` has an error message for each optional kind that could not be listed. */
 export interface PlanObjects {
   readonly objects: ObjectSet
-  /** The default namespace for Services. */
+  /** The context's namespace. */
   readonly namespace: string
   readonly warnings: readonly string[]
   /** True if `objects` has the Secrets of Troupe's namespace. */

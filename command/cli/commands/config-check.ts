@@ -16,6 +16,7 @@ import {
   isService,
   toObjectKey,
 } from "../../admin/manifests/objects.ts"
+import { withNamespace } from "../../admin/manifests/default-namespace.ts"
 import type { Manifest } from "../../admin/manifests/parse.ts"
 import { conclude, describeSkipped, readInput } from "../../admin/manifests/input.ts"
 import { readManifestSources } from "../../admin/manifests/sources.ts"
@@ -31,6 +32,7 @@ export interface ConfigCheckOptions extends ClusterOptions {
   readonly kustomize?: readonly string[]
   readonly recursive?: boolean
   readonly troupeNamespace?: string
+  readonly assumeTroupeNamespace?: boolean
   readonly mode: BgpMode
   readonly output: OutputFormat
 }
@@ -56,12 +58,14 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
     ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, installNamespace, "configuration")
     : undefined
 
-  const written = new Set(objects.map((object) => toObjectKey(getObjectId(object, installNamespace))))
+  const defaults = cluster && { ...options, namespace: cluster.namespace, installNamespace }
+  const manifests = parsed.manifests.map((manifest) => (defaults ? withNamespace(manifest, defaults) : manifest))
+  const written = new Set(manifests.map(({ object }) => toObjectKey(getObjectId(object, installNamespace))))
   const present: readonly ObjectWithSource[] = (cluster?.objects ?? [])
     .filter((object) => !written.has(toObjectKey(getObjectId(object, installNamespace))))
     .map((object) => ({ object, findLine: () => 1 }))
   const isComplete = cluster !== undefined && cluster.listErrors.size === 0
-  const report = checkManifests([...present, ...parsed.manifests], parsed.errors, {
+  const report = checkManifests([...present, ...manifests], parsed.errors, {
     mode,
     installNamespace,
     isComplete,

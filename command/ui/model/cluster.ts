@@ -8,6 +8,7 @@ import type { ApiClient } from "../../../kubernetes/client/connection/api-client
 import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
 import { type LostContact, watchContact } from "./contact.ts"
 import { toStaleHealth } from "./health.ts"
+import { outdatesPlan } from "./revision.ts"
 import { TakeoverTracker } from "./takeovers.ts"
 import { watchObjects } from "./follow.ts"
 import { watchHistory, type MergedHistory } from "./history.ts"
@@ -35,6 +36,8 @@ export interface WatchedCluster {
   /** Returns true once the initial list request for every watched resource has succeeded or failed. */
   readonly isComplete: () => boolean
   readonly model: () => ViewModel
+  /** Counts the changes that outdate a plan. */
+  readonly revision: () => number
   readonly past: MergedHistory
   /** Finds the running controllers and speakers of the cluster. */
   readonly daemons: () => Promise<FoundDaemons>
@@ -54,9 +57,11 @@ export function watchCluster(
   const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
 
   const takeovers = new TakeoverTracker(onChange)
+  let revision = 0
   const listed = Promise.withResolvers<void>()
   const followed = watchObjects(cluster, installNamespace, (object, before) => {
     if (object === undefined && isComplete()) listed.resolve()
+    if (outdatesPlan(object, before)) revision++
     if (object?.["kind"] === "ServiceL2Status")
       takeovers.onStatusWritten(findServiceAddresses(objects, object), getStatusNode(object))
     else if (object === undefined && before?.["kind"] === "ServiceL2Status")
@@ -111,6 +116,7 @@ export function watchCluster(
       const model = buildViewModel(objects, options)
       return lost === undefined ? model : { ...model, health: toStaleHealth(lost.sinceMs, lost.reason) }
     },
+    revision: () => revision,
     past,
     daemons,
     async stop() {

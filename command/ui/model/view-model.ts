@@ -15,6 +15,8 @@ export interface ViewModel {
   /** The `spec.loadBalancerClass` of each Service that another load balancer manages, by key. Absent if there are none. */
   readonly otherClasses?: Readonly<Record<string, string>>
   readonly health: ClusterHealth
+  /** Counts the changes of the cluster that outdate a plan. */
+  readonly revision?: number
   /** The faults that the user can inject from the dashboard. Present only in `troupe lab`. */
   readonly experiments?: readonly InjectableFault[]
 }

@@ -6,6 +6,7 @@ import { readInput } from "../../admin/manifests/input.ts"
 import { createExplainer } from "../../admin/planning/explain.ts"
 import { planInput } from "../../admin/planning/plan-input.ts"
 import { readPlanObjects } from "../../admin/planning/read-objects.ts"
+import { describePlan } from "../../admin/planning/text.ts"
 import { type ClusterOptions, selectCluster } from "../../admin/connect/cluster.ts"
 import { describeSession, listSessionViews } from "../../admin/status/bgp.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
@@ -61,8 +62,11 @@ export async function startDashboardContent(
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
   })
-  const buildModel = (): ViewModel =>
-    experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
+  const buildModel = (): ViewModel => ({
+    ...followed.model(),
+    revision: followed.revision(),
+    ...(experiments && { experiments: experiments.list() }),
+  })
   const spared = new SparedPorts()
   const updates = startViewModelUpdates(buildModel)
 
@@ -92,13 +96,15 @@ export async function startDashboardContent(
 
     session: (node, router) => fetchSession(followed, node, router),
 
-    async plan(sources) {
+    async plan(sources, assumeTroupeNamespace) {
+      const revision = followed.revision()
       const input = readInput(sources)
       const errors = [...input.errors, ...input.unchecked]
       if (errors.length > 0) return { errors }
       if (input.manifests.length === 0) throw new UserError("No Kubernetes objects found.")
       const present = await readPlanObjects(cluster, installNamespace, input.manifests)
-      return planInput(input, present, { installNamespace, lbClass, cluster })
+      const plan = await planInput(input, present, { installNamespace, assumeTroupeNamespace, lbClass, cluster })
+      return { ...plan, text: describePlan(plan), revision }
     },
 
     async experiment(wanted) {

@@ -7,11 +7,11 @@ import {
   serveHttp,
   textResponse,
 } from "../../../daemon/http/serve.ts"
-import type { FileError, ManifestSource } from "../../admin/manifests/parse.ts"
+import type { ManifestSource } from "../../admin/manifests/parse.ts"
 import type { ServiceExplanation } from "../../admin/planning/explain.ts"
-import type { Plan } from "../../admin/planning/plan.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import { asObjectArray, asString, getObjectAt, parseJson } from "../../../common/json.ts"
+import type { PlanAnswer } from "./plan-answer.ts"
 import { authorizeRequest } from "./guard.ts"
 import { loadPageFiles } from "./page-files.ts"
 import type { InjectableFault, Timeline, ViewModel, BgpSessionHistory } from "../model/view-model.ts"
@@ -37,7 +37,7 @@ export interface DashboardContent {
   /** Injects or repairs a fault in the local test cluster (`troupe lab`), and describes the result. */
   readonly experiment: (wanted: InjectableFault) => Promise<string>
   /** Computes the effect of applying the manifests. */
-  readonly plan: (sources: readonly ManifestSource[]) => Promise<Plan | { readonly errors: readonly FileError[] }>
+  readonly plan: (sources: readonly ManifestSource[], assumeTroupeNamespace: boolean) => Promise<PlanAnswer>
 }
 
 /** A running dashboard server. */
@@ -135,7 +135,7 @@ async function handleApiRequest(
       case "POST /api/experiment":
         return jsonResponse(await content.experiment(parseExperiment(body)))
       case "POST /api/plan":
-        return jsonResponse(await content.plan(parseSources(body)))
+        return jsonResponse(await content.plan(parseSources(body), query.get("assume") === "true"))
       default:
         return undefined
     }

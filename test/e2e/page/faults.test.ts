@@ -280,11 +280,12 @@ test("a session's details follow it, and its problem names the BGPPeer's port", 
 
 test("Plan reads a file as troupe plan does, and names it", async (t) => {
   await go("#/plan")
-  const pool = (group: string, address: string) =>
-    `apiVersion: ${group}/v1beta1\nkind: IPAddressPool\nmetadata: {name: more}\nspec: {addresses: ["${address}"]}\n`
+  const pool = (group: string, address: string, more = ", namespace: metallb-system") =>
+    `apiVersion: ${group}/v1beta1\nkind: IPAddressPool\nmetadata: {name: more${more}}\nspec: {addresses: ["${address}"]}\n`
   for (const [bytes, expected] of [
     [Buffer.from("# nothing yet\n"), /In pools\.yaml, line 1: This input is empty/],
-    [Buffer.from(pool("metalb.io", "203.0.113.0/28")), /would be invalid[^]*metallb\.io/],
+    [Buffer.from(pool("metalb.io", "203.0.113.0/28")), /configuration is invalid[^]*metallb\.io/],
+    [Buffer.from(pool("metallb.io", "203.0.113.0/28", "")), /is invalid[^]*names no namespace/],
     [Buffer.from(pool("metallb.io", "${IP}")), /In pools\.yaml, line 4: .*variable has not been substituted/],
     [Buffer.from(`\ufeff${pool("metallb.io", "203.0.113.0/28")}`, "utf16le"), /IPAddressPool metallb-system\/more new/],
   ] as const) {
@@ -300,4 +301,39 @@ test("Plan reads a file as troupe plan does, and names it", async (t) => {
     const isShown = async () => expected.test(await page.locator(".answer").innerText())
     await t.notThrowsAsync(pollUntil(`waiting for ${expected}`, 20_000, isShown))
   }
+})
+
+test("Plan takes a chosen file, has the command's verdict, and marks an answer that is outdated", async (t) => {
+  await go("#/plan")
+  const choose = async (object: object) => {
+    const chooser = page.waitForEvent("filechooser")
+    await page.getByRole("button", { name: "Choose files" }).click()
+    await (await chooser).setFiles({
+      name: "a.json",
+      mimeType: "text/plain",
+      buffer: Buffer.from(JSON.stringify(object)),
+    })
+  }
+  const annotated = (name: string, annotations: object) => {
+    const service = buildService(name)
+    return { ...service, metadata: { ...service.metadata, annotations } }
+  }
+
+  await choose(annotated("waits", { "metallb.io/address-pool": "absent" }))
+  await page.getByRole("heading", { name: "1 Service would be pending" }).waitFor()
+  t.regex(await page.locator("[data-service='default/waits']").innerText(), /pending[^]*unknown pool "absent"/)
+  await choose(annotated("more", { "troupe.dev/additional-ips": "10.9.9.9" }))
+  await page.getByRole("heading", { name: "The manifests apply, but the controller would refuse a request." }).waitFor()
+
+  const late = buildService("late")
+  await lab.kube.apply(late)
+  t.teardown(() => lab.kube.remove(late))
+  await page.getByText("The cluster has changed since this answer.").waitFor()
+
+  const unplaced = { apiVersion: "metallb.io/v1beta1", kind: "L2Advertisement", metadata: { name: "more" } }
+  await choose(unplaced)
+  await page.getByText("names no namespace").waitFor()
+  await page.getByRole("checkbox").check()
+  await page.getByText("L2Advertisement metallb-system/more").first().waitFor()
+  t.notRegex(await page.locator(".answer").innerText(), /invalid/)
 })

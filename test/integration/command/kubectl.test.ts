@@ -1,4 +1,4 @@
-import { execFile } from "node:child_process"
+import { execSync, execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import ava, { type ExecutionContext } from "ava"
@@ -280,4 +280,12 @@ requires("kubectl").serial("-k checks what kustomize builds, and a failed build 
   const failed = await check("resources: [absent.yaml]")
   t.is(failed.code, 1)
   t.regex(failed.out, /^troupe: kubectl kustomize \S+ has failed\. .*absent\.yaml/)
+
+  const chart = await check("helmCharts: [{name: tiny, valuesInline: {key: hunter2}}]")
+  t.regex(chart.out, /must specify --enable-helm\n.*-f -: kubectl kustomize --enable-helm /)
+  t.notRegex(chart.out, /hunter2/)
+  t.notRegex((await check('resources: [pool.yaml]\npatches: [{patch: "password: hunter2"}]')).out, /hunter2/)
+  save(savedForms["plain"] ?? "", "outside.yaml")
+  const [, command = ""] = /-f -: (.*)/.exec((await check("resources: [../outside.yaml]")).out) ?? []
+  t.regex(execSync(command, { encoding: "utf8" }), /kind: IPAddressPool/)
 })

@@ -55,7 +55,7 @@ async function startCluster(t: ExecutionContext) {
     apply: (manager: string, object: JsonObject) =>
       send("patch", `${getPath(object)}/lan`, object, manager, "apply-patch+yaml"),
     plan: async (object: JsonObject) => {
-      const plan = await content.plan([{ name: "pool.json", text: JSON.stringify(object) }])
+      const plan = await content.plan([{ name: "pool.json", text: JSON.stringify(object) }], false)
       if (!("valid" in plan)) throw new Error(JSON.stringify(plan))
       return plan
     },

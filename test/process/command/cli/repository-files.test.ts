@@ -140,3 +140,49 @@ test("plan fits 80 columns in a pipe, and says what it has checked", async (t) =
   const port = await plan(save([web({ ports: [{ port: 81 }] })]), ...cluster)
   t.regex(port.out, /^~ Service default\/web\n\nno address or announcement changes \(1 Service checked\)$/m)
 })
+
+test("a resource without a namespace goes where kubectl would put it, unless the user's tool supplies one", async (t) => {
+  const web = { ...service("web"), metadata: { name: "web" }, status: undefined }
+  const files = directoryWith({ "pool.yaml": poolYaml("addresses: [192.0.2.8/30]"), "web.json": JSON.stringify(web) })
+  const run = (...flags: readonly string[]) =>
+    troupe(["plan", "-f", files, "--state", save([node("n1")]), ...flags]).ended
+  const [plain, named, assumed] = await Promise.all([
+    run(),
+    run("-n", "metallb-system"),
+    run("-n", "shop", "--assume-troupe-namespace"),
+  ])
+  t.deepEqual([plain.code, named.code, assumed.code], [2, 0, 0])
+  t.regex(plain.out, /IPAddressPool default\/a[^]*ignores[^]*--assume-troupe-namespace/)
+  t.regex(assumed.out, /IPAddressPool metallb-system\/a[^]*Service shop\/web\s+address\s+none -> 192.0.2.8/)
+  t.like(await check(files), { code: 0 })
+})
+
+test("a kustomization counts under each of its names, and one that needs options gets the command for them", async (t) => {
+  const run = (name: string, text: string) =>
+    check(directoryWith({ "pool.yaml": poolYaml("addresses: [192.0.2.8/30]"), [name]: `resources: [pool.yaml${text}` }))
+  t.like(await run("Kustomization", "]"), { code: 0 })
+  const patched = await run("Kustomization", "]\npatches: []")
+  t.is(patched.code, 1)
+  t.regex(patched.out, /pass -k/)
+  const both = await run("kustomization.yml", ", ../other.yaml]\nhelmCharts: []")
+  t.regex(both.out, /-f -: kubectl kustomize --enable-helm --load-restrictor LoadRestrictionsNone \S/)
+})
+
+test("an error that a pasted character causes names that character", async (t) => {
+  const lines = ["apiVersion: metallb.io/v1beta1", "kind: IPAddressPool", "metadata:", "  name: a"]
+  const good = [...lines, "  namespace: metallb-system", "spec:", "  addresses:", "  - 10.0.0.1-10.0.0.9"].join("\n")
+  for (const [text, name] of [
+    [good.replaceAll("\n  ", "\n\u00a0\u00a0"), /no-break space \(U\+00A0\)/],
+    [good.replace("kind: ", "kind:\u00a0"), /Line 2 has a no-break space/],
+    [good.replace("1-10", "1\u201310"), /en dash \(U\+2013\)/],
+    [good.replace("  - ", "    \u2013 "), /Line 8 has an en dash/],
+  ] as const) {
+    const files = directoryWith({ "pool.yaml": text })
+    for (const { code, out } of await Promise.all([check(files), plan(files, node("n1"))])) {
+      t.not(code, 0)
+      t.regex(out.replaceAll(/\s+/g, " "), name)
+    }
+  }
+  const unrelated = await check(directoryWith({ "pool.yaml": `# a \u2013 b\n${good}\n  autoasign: true` }))
+  t.notRegex(unrelated.out, /en dash/)
+})
