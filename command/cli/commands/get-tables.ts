@@ -56,7 +56,7 @@ const listServices: Listing = (model, couldRead) =>
   })
 
 const listPools: Listing = (model, couldRead) =>
-  model.pools.map(({ name, autoAssign, keepHostBits, ranges, usage: counted, claims = [] }) => {
+  model.pools.map(({ name, autoAssign, keepHostBits, ranges, usage: counted, claims = [], ignored }) => {
     const usage = couldRead("Service") ? counted : undefined
     const addresses = ranges.map(({ text }) => text)
     const listed = claims.slice(0, 3).map(({ address, service }) => `${service}=${address}`)
@@ -70,12 +70,16 @@ const listPools: Listing = (model, couldRead) =>
         addresses,
         usage: recorded ?? usage?.map(({ awaited: _awaited, retained: _retained, ...known }) => known),
         claims: recorded && claims,
+        ignored,
       },
       columns: {
         NAME: name,
         FAMILY: counted.map(({ family }) => family).join(),
         ASSIGNED: usage?.map(({ assigned }) => assigned).join(),
-        FREE: usage?.map(({ free }) => (free < 1e9 ? free : free.toExponential(1))).join(),
+        FREE:
+          ignored && counted.length === 0
+            ? "ignored"
+            : usage?.map(({ free }) => (free < 1e9 ? free : free.toExponential(1))).join(),
         "AUTO-ASSIGN": String(autoAssign),
         RESERVED: usage?.map(({ reserved }) => reserved).join(),
         AWAITED: recorded?.map(({ awaited }) => awaited).join(),

@@ -151,7 +151,13 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     pools: getPoolModels(
       objects,
       [...configuration, findRecords(objects, installNamespace), ...all.map(({ addresses }) => addresses)],
-      () => buildPoolModels(parsedObjects.configuration, all, loadClaims(objects, installNamespace, atMs).retention),
+      () =>
+        buildPoolModels(
+          parsedObjects.configuration,
+          all,
+          loadClaims(objects, installNamespace, atMs).retention,
+          listKind("IPAddressPool"),
+        ),
     ),
     health: assessHealth(parts, findings),
   }
@@ -327,6 +333,7 @@ interface ServiceFields {
   readonly key: ServiceKey
   readonly addresses: readonly string[]
   readonly pool?: string
+  readonly requestedPool?: string
   readonly ports: readonly string[]
   readonly createdMs?: number
   /** The controller's reason for assigning no address. */
@@ -338,7 +345,9 @@ const readServiceFields = memoize((object: Service): ServiceFields => {
   const { annotations, creationTimestamp } = object.metadata ?? {}
   const { type, loadBalancerClass, ports } = object.spec ?? {}
   const pool = annotations?.[poolAnnotation] ?? annotations?.[`${legacyAnnotationPrefix}/ip-allocated-from-pool`] ?? ""
+  const requested = annotations?.["metallb.io/address-pool"] ?? annotations?.[`${legacyAnnotationPrefix}/address-pool`]
   return omitUndefined({
+    requestedPool: requested ? quoteName(requested) : undefined,
     isLoadBalancer: type === "LoadBalancer",
     loadBalancerClass: loadBalancerClass ?? "",
     key: `${getNamespace(object)}/${getName(object)}`,
@@ -429,6 +438,7 @@ function buildServiceModel(
     key,
     addresses,
     pool,
+    requestedPool: addresses.length === 0 ? fields.requestedPool : undefined,
     ports,
     createdMs,
     layer2,
@@ -513,6 +523,7 @@ function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"])
     state: isRunning ? bgpStatuses[state] : noSpeakerState,
     bfd,
     sinceMs: up ? sinceMs : undefined,
-    lastError,
+    // A dead speaker has not recorded why its session ended.
+    lastError: isRunning ? lastError : undefined,
   })
 }

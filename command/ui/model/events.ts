@@ -6,6 +6,7 @@ import { markStandIns } from "../../../actors/history/stand-ins.ts"
 import { memoize } from "../../../common/collections.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../../diagnosis/text.ts"
+import { parseSearch, problemSearchTerm } from "./search.ts"
 import type { TimelineEvent } from "./view-model.ts"
 
 /** History entries of the same type that occur within this time are shown as one event in the timeline. */
@@ -53,14 +54,19 @@ const listNames = (item: Item): readonly string[] =>
     : [item.by, formatEntrySource(item), ...listMentionedNames(item)]
 
 /**
- * Selects what is about the address, Service, node or router with this name. If there is none, a part of a name counts,
- * unless `isExact` is set.
+ * Selects what is about all the addresses, Services, nodes and routers of a search. If nothing has a word as its name, a part of
+ * a name counts, unless `isExact` is set.
  */
-export function filterTimelineItems(items: readonly Item[], text: string, isExact = false): readonly Item[] {
-  const wanted = text.toLowerCase()
-  const exact = items.filter((item) => listNames(item).includes(wanted))
-  if (exact.length > 0 || isExact) return exact
-  return items.filter((item) => listNames(item).some((name) => name.includes(wanted)))
+export function filterTimelineItems(items: readonly Item[], search: string, isExact = false): readonly Item[] {
+  const words = isExact ? [{ text: search }] : parseSearch(search)
+  const tests = words.map(({ text }) => {
+    if (text === problemSearchTerm) return (item: Item) => (item.type === "move" ? item.isFailover : bad.has(item.type))
+    const hasName = (item: Item) => listNames(item).includes(text)
+    return isExact || items.some(hasName)
+      ? hasName
+      : (item: Item) => listNames(item).some((name) => name.includes(text))
+  })
+  return items.filter((item) => tests.every((matches) => matches(item)))
 }
 
 /** Converts history entries to timeline events, oldest first. */
@@ -94,6 +100,7 @@ const getGroupKey = (item: Item): string =>
 
 /** What all events have. A group gets the time of its last item, so that a click shows the cluster after all of them. */
 const summarize = <T extends Item>(group: Group<T>, describeItem: (item: T) => string) => ({
+  id: `${group[0].atMs} ${group[0].type} ${getGroupKey(group[0])}`,
   atMs: (group.at(-1) ?? group[0]).atMs,
   reason: (group.every(({ reason }) => reason === group[0].reason) && group[0].reason) || undefined,
   details: group.length === 1 ? undefined : group.slice(0, maxDetails).map(describeItem),

@@ -64,7 +64,7 @@ export function markServiceFaults(
     const finding = faults.get(service.key)
     if (finding === undefined || service.problem !== undefined) return service
     const { text, severity } = toItem(finding)
-    return { ...service, fault: { text, severity } }
+    return { ...service, fault: { text, severity, ...(finding.fix && { fix: finding.fix }) } }
   })
 }
 

@@ -8,10 +8,12 @@ import { findConfigWarnings } from "../../admin/manifests/warnings.ts"
 import type { ConfigResources } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
 import { listBlocks, type ParsedPool, parsePools } from "../../../config/pools.ts"
-import { getIpFamily, type Ip, type IpFamily, ipToNumber, parseIp } from "../../../protocols/ip.ts"
+import { getIpFamily, type Ip, type IpFamily, ipFromNumber, ipToNumber, parseIp } from "../../../protocols/ip.ts"
 import { listPrefixes } from "../../../protocols/ip-range.ts"
 import { getAddressBits, type Prefix, prefixContains } from "../../../protocols/prefix.ts"
-import type { PoolModel, RangeModel, ServiceModel } from "./view-model.ts"
+import type { JsonObject } from "../../../common/json.ts"
+import { findPoolsInEffect } from "./pools-in-effect.ts"
+import type { PoolModel, PoolUsage, RangeModel, ServiceModel } from "./view-model.ts"
 
 const maxClaims = 256
 
@@ -20,9 +22,9 @@ export function buildPoolModels(
   configuration: ConfigResources,
   services: readonly ServiceModel[],
   retention: RetentionTable,
+  objects: readonly JsonObject[],
 ): readonly PoolModel[] {
-  const errors: ValidationError[] = []
-  const drafts = [...parsePools(configuration.pools, configuration.namespaces, errors).values()]
+  const { drafts, errors, ignored } = parseUsedPools(configuration, objects, services)
   const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => createRangeUsage(entry, draft)))
   for (const ip of new Set(services.flatMap(({ addresses }) => addresses))) {
     const address = parseIp(ip)
@@ -41,24 +43,73 @@ export function buildPoolModels(
     [...findConfigWarnings(configuration)].filter(({ object }) => object.kind === "IPAddressPool"),
     ({ object }) => object.name,
   )
-  const names = [...new Set([...drafts.map(({ name }) => name), ...invalid.keys()])].sort()
+  const names = [...new Set([...drafts.map(({ name }) => name), ...invalid.keys(), ...ignored.keys()])].sort()
   return names.map((name) => ({
     name,
     ...describeHostBits(drafts.find((draft) => draft.name === name)),
-    autoAssign: drafts.find((draft) => draft.name === name)?.autoAssign ?? true,
-    ranges: ranges.filter(({ pool }) => pool === name).map(({ model }) => model),
-    usage: sumUsage(
-      ranges.filter(({ pool }) => pool === name),
-      claims.get(name) ?? [],
-      pools.get(name),
-    ),
+    autoAssign: configuration.pools.find((pool) => pool.name === name)?.spec.autoAssign ?? true,
+    ranges: ranges
+      .filter(({ pool }) => pool === name)
+      .map((range) => withMarks(range, claims.get(name) ?? [], pools.get(name))),
+    usage:
+      ignored.get(name) ??
+      sumUsage(
+        ranges.filter(({ pool }) => pool === name),
+        claims.get(name) ?? [],
+        pools.get(name),
+      ),
     ...(claims.has(name) && {
       claims: (claims.get(name) ?? [])
         .slice(0, maxClaims)
         .map(({ address, kind, service }) => ({ address, kind, service })),
     }),
-    notes: [...(invalid.get(name) ?? []), ...(warnings.get(name) ?? [])].map(({ text }) => text),
+    ...(ignored.has(name) && { ignored: true }),
+    notes: [
+      ...describeIgnored(ignored.get(name)),
+      ...[...(invalid.get(name) ?? []), ...(warnings.get(name) ?? [])].map(({ text }) => text),
+    ],
   }))
+}
+
+function parseUsedPools(
+  configuration: ConfigResources,
+  objects: readonly JsonObject[],
+  services: readonly ServiceModel[],
+) {
+  const parse = (pools: ConfigResources["pools"]) => {
+    const errors: ValidationError[] = []
+    return { drafts: [...parsePools(pools, configuration.namespaces, errors).values()], errors }
+  }
+  const written = parse(configuration.pools)
+  if (written.errors.length === 0) return { ...written, ignored: new Map<string, readonly PoolUsage[]>() }
+  const { ordered, ignored } = findPoolsInEffect(configuration, objects, services)
+  const { drafts, errors } = parse(ordered)
+  return { drafts: drafts.filter(({ name }) => !ignored.has(name)), errors, ignored }
+}
+
+function describeIgnored(usage: readonly PoolUsage[] | undefined): readonly string[] {
+  if (usage === undefined) return []
+  const what = usage.length > 0 ? "uses an earlier version of this pool" : "ignores this pool"
+  return [`the controller ${what} until all pools are valid`]
+}
+
+/** The page draws each address of a range up to this length. */
+const maxDrawn = 64
+
+function withMarks(
+  { first, last, family, model }: RangeUsage,
+  claims: readonly OpenClaim[],
+  pool: Pool | undefined,
+): RangeModel {
+  if (last - first >= maxDrawn) return model
+  const marks = Array.from({ length: model.length }, (_, offset) => {
+    const address = ipFromNumber(first + BigInt(offset), family)
+    const claim = claims.find((one) => one.address === address)
+    const isExcluded = pool?.excluded?.some((prefix) => prefixContains(prefix, address))
+    if (claim && (!isExcluded || isBinding(claim))) return { offset, kind: claim.kind, service: claim.service }
+    return isExcluded && model.taken.every(({ ip }) => ip !== address) ? { offset, kind: "excluded" } : []
+  }).flat()
+  return marks.length > 0 ? { ...model, marks } : model
 }
 
 function describeHostBits(pool: ParsedPool | undefined): Pick<PoolModel, "keepHostBits"> {
@@ -81,14 +132,18 @@ function sumUsage(
     const own = claims.filter(({ address }) => getIpFamily(address) === family)
     const count = (...kinds: readonly ClaimKind[]) => own.filter(({ kind }) => kinds.includes(kind)).length
     const unavailable = [...taken, ...own.filter(isBinding).map(({ address }) => address)].filter(isOffered)
+    const size = all.reduce((sum, { model }) => sum + model.size, 0)
+    const offered = countOffered(pool, family)
+    const [reserved, awaited] = [count("reserved"), count("awaited", "displaced")]
     return {
       family: family === "ipv4" ? "IPv4" : "IPv6",
-      size: all.reduce((sum, { model }) => sum + model.size, 0),
+      size,
       assigned: taken.length,
-      free: countOffered(pool, family) - unavailable.length,
-      reserved: count("reserved"),
-      awaited: count("awaited", "displaced"),
-      retained: count("retained"),
+      free: offered - unavailable.length,
+      reserved,
+      awaited,
+      retained: own.filter(({ kind, address }) => kind === "retained" && isOffered(address)).length,
+      excluded: Math.max(0, size - offered - (taken.length + reserved + awaited - unavailable.length)),
     }
   })
 }

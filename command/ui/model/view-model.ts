@@ -1,3 +1,5 @@
+import type { Advice } from "../../../diagnosis/advice.ts"
+
 /** The cluster state that the web dashboard and `troupe top` show. It is sent to the browser as JSON. */
 export interface ViewModel {
   /** The name to display for the cluster: the kubeconfig context or the lab's name, followed by any Service filters. */
@@ -91,6 +93,8 @@ export interface ServiceModel {
   readonly key: string
   readonly addresses: readonly string[]
   readonly pool?: string
+  /** The pool that a pending Service requests. */
+  readonly requestedPool?: string
   /** The Service's ports, such as `443/TCP`. Absent when the dashboard shows a past state or a preview of manifests. */
   readonly ports?: readonly string[]
   /** When the Service was created, in Unix milliseconds. */
@@ -110,7 +114,7 @@ export interface ServiceModel {
   /** The reason why the Service is pending or not announced. */
   readonly problem?: string
   /** What `troupe status` finds wrong with a Service that is announced. */
-  readonly fault?: Pick<HealthItem, "text" | "severity">
+  readonly fault?: Pick<HealthItem, "text" | "severity"> & { readonly fix?: readonly Advice[] }
 }
 
 /** An IPAddressPool with its assigned addresses. */
@@ -124,6 +128,8 @@ export interface PoolModel {
   readonly usage: readonly PoolUsage[]
   /** The first of the addresses that are reserved, awaited or retained. Absent if there are none. */
   readonly claims?: readonly { readonly address: string; readonly kind: string; readonly service: string }[]
+  /** Set if the controller does not use the pool as it is written, because a pool is invalid. */
+  readonly ignored?: true
   /** The validation errors and warnings for this pool. */
   readonly notes: readonly string[]
 }
@@ -138,6 +144,8 @@ export interface PoolUsage {
   /** Those of displaced Services count too. */
   readonly awaited: number
   readonly retained: number
+  /** The rest of `size`: excluded, and neither assigned nor claimed. */
+  readonly excluded: number
 }
 
 /** One address range of an IPAddressPool: an entry of its `spec.addresses`. */
@@ -149,6 +157,8 @@ export interface RangeModel {
   /** Number of assignable addresses. */
   readonly size: number
   readonly taken: readonly AssignedAddress[]
+  /** The addresses of a short range that are neither assigned nor simply free. Absent if there are none. */
+  readonly marks?: readonly { readonly offset: number; readonly kind: string; readonly service?: string }[]
 }
 
 interface AssignedAddress {
@@ -179,6 +189,8 @@ export interface SessionModel {
 
 /** An event in the cluster's past, such as a failover, as the dashboard's timeline shows it. */
 export interface TimelineEvent {
+  /** It stays the same while further changes join the event. */
+  readonly id?: string
   /** The time of the event, in Unix milliseconds. */
   readonly atMs: number
   readonly severity: Severity

@@ -41,6 +41,7 @@ export function buildPageFiles(): PageFiles {
   const files: Record<string, PageFile> = {
     "/": { type: "text/html; charset=utf-8", text: read("index.html").replace("{}", () => map) },
     "/common/elapsed.ts": { type: script, text: stripTypes(read("../../../../common/elapsed.ts")) },
+    "/model/search.ts": { type: script, text: stripTypes(read("../../model/search.ts")) },
     "/model/parts.ts": { type: script, text: stripTypes(read("../../model/parts.ts")) },
   }
   for (const name of fs.readdirSync(directory).sort()) {

@@ -122,6 +122,7 @@ test("a Service that breaks is marked, and its open diagnosis follows there and 
   await setEndpoints(layout.nodes, "misnamed")
   await page.locator(".row .mark.warn").waitFor()
   await agree(t, /port 80 has no IPv4 endpoints/)
+  t.regex(await page.locator(".details .fault").innerText(), /port 80 has no IPv4 endpoints[^]*What to do/)
   await setEndpoints(layout.nodes)
   await agree(t, /No problems found/)
 })

@@ -8,7 +8,7 @@ import type { Timeline, ServiceModel, ViewModel } from "../../model/view-model.t
 import { slowTimeoutMs } from "./api.ts"
 import { useRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
-import { EventItem } from "./events.ts"
+import { EventItem, getEventKey } from "./events.ts"
 import { formatCount } from "./format.ts"
 
 type RankedExplanation = ServiceExplanation & {
@@ -50,7 +50,8 @@ export function ServiceDetailsPanel({ service, serviceModel, view, explanation, 
       <h2>${service}</h2>
       ${isStale && html`<p class="warning">${staleNote}</p>`}
       ${model && !serviceModel && html`<p class="muted">${describeAbsence(model, service)}</p>`}
-      ${serviceModel && !isStale && html`<${DiagnosisPanel} ...${{ service, state }} />`}
+      ${serviceModel?.fault && html`<${Fault} ...${serviceModel.fault} />`}
+      ${serviceModel && !isStale && html`<${DiagnosisPanel} ...${{ service, state }} fault=${serviceModel.fault} />`}
       ${serviceModel && html`<${ServiceSummary} serviceModel=${serviceModel} next=${explanation?.order.slice((serviceModel.parts?.[0] ?? serviceModel).layer2.length)} />`}
       ${explanation && html`<${ExplanationPanel} explanation=${explanation} />`}
       <${ServiceEvents} service=${service} />
@@ -63,6 +64,13 @@ function describeAbsence({ otherClasses = {} }: ViewModel, service: string): str
   const name = otherClasses[service]
   return `Another load balancer manages this Service, because it has ${name ? `the loadBalancerClass ${name}` : "no loadBalancerClass"}.`
 }
+
+const Fault = ({ text, severity, fix = [] }: NonNullable<ServiceModel["fault"]>) => html`
+  <section class="works fault">
+    <p class=${`warning ${severity === "bad" ? "" : "mild"}`}>${text}</p>
+    ${renderAdvice("What to do", fix)}
+  </section>
+`
 
 const maxNamed = 6
 
@@ -140,7 +148,7 @@ function ServiceEvents({ service }: { readonly service: string }) {
     <section class="events">
       <h3>Events</h3>
       <ol>
-        ${past.events.slice(0, 10).map((event) => html`<${EventItem} event=${event} />`)}
+        ${past.events.slice(0, 10).map((event) => html`<${EventItem} key=${getEventKey(event)} event=${event} />`)}
       </ol>
     </section>
   `
@@ -155,6 +163,8 @@ const verdicts = {
   unmanaged: { text: "Not managed by Troupe", severity: "muted" },
 } as const
 
+const withWarning = { text: "As far as tested, but see above", severity: "warn" }
+
 /** A fault of the network changes nothing in the view model. */
 const retestMs = 30_000
 /** A fix changes several objects in turn, and each diagnosis reads the whole cluster. */
@@ -163,7 +173,11 @@ const settleMs = 1_000
 const dwellMs = 200
 
 /** Runs the diagnosis of a Service and shows its result. When `state` changes, the result is void. */
-function DiagnosisPanel({ service, state }: { readonly service: string; readonly state: string }) {
+function DiagnosisPanel({
+  service,
+  state,
+  fault,
+}: { readonly service: string; readonly state: string } & Pick<ServiceModel, "fault">) {
   const [attempt, setAttempt] = useState(1)
   const [tested, setTested] = useState<string>()
   useEffect(() => {
@@ -186,6 +200,9 @@ function DiagnosisPanel({ service, state }: { readonly service: string; readonly
   })
   const isBusy = found === undefined && failure === undefined
 
+  const verdict = found && (found.state === "works" && fault ? withWarning : verdicts[found.state])
+  const isAdvised = JSON.stringify(found?.fix) === JSON.stringify(fault?.fix)
+
   const submit = (event: Event) => {
     event.preventDefault()
     setClient(from.trim())
@@ -194,10 +211,10 @@ function DiagnosisPanel({ service, state }: { readonly service: string; readonly
 
   return html`
     <section class="works" aria-busy=${isBusy}>
-      <h3>Does it work? ${found && html`<span class=${`verdict ${verdicts[found.state].severity}`}>${verdicts[found.state].text}</span>`}</h3>
+      <h3>Does it work? ${verdict && html`<span class=${`verdict ${verdict.severity}`}>${verdict.text}</span>`}</h3>
       ${isBusy && html`<p class="muted busy">Probing the network …</p>`}
       ${failure && html`<p class="warning">${failure}</p>`}
-      ${found && html`<p>${found.line}</p>${renderAdvice("What to do", found.fix)}`}
+      ${found && html`<p>${found.line}</p>${renderAdvice("What to do", isAdvised ? [] : found.fix)}`}
       <details>
         <summary>What was tested${found && found.warnings.length > 0 && html` <span class="warn">(${formatCount(found.warnings.length, "warning")})</span>`}</summary>
         ${found && html`<${DiagnosisResult} diagnosis=${found} />`}

@@ -15,6 +15,9 @@ interface EventItemProps {
   readonly isDimmed?: boolean
 }
 
+/** Without a key, an open row would show the event that has taken its place. */
+export const getEventKey = ({ id, atMs, text }: TimelineEvent): string => id ?? `${atMs} ${text}`
+
 /** Shows one timeline event. If it combines several history entries, the user can expand it to list them. */
 export function EventItem({
   event: { atMs, severity, text, reason, details, service },
@@ -53,7 +56,7 @@ export function RecentEvents({ changes, reports }: RecentEventsProps) {
       <h3>Events</h3>
       ${past && events.length === 0 && html`<p class="muted">${past.errors[0] ?? "No events."}</p>`}
       <ol aria-live="polite">
-        ${events.map((event) => html`<${EventItem} event=${event} view="map" />`)}
+        ${events.map((event) => html`<${EventItem} key=${getEventKey(event)} event=${event} view="map" />`)}
       </ol>
     </section>
   `

@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ClusterHealth, HealthItem } from "../../model/view-model.ts"
 import { toHref } from "./route.ts"
-import { problemSearchTerm as onlyProblems } from "./search.ts"
+import { problemSearchTerm as onlyProblems } from "../../model/search.ts"
 
 const maxCollapsed = 5
 

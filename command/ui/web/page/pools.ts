@@ -56,16 +56,17 @@ function Usage({
   reserved,
   awaited,
   retained,
+  excluded,
 }: PoolUsage & { readonly pool: string }) {
   const share = free <= 0 ? 1 : assigned / (assigned + free)
-  const claimed = Object.entries({ reserved, awaited, retained }).map(([kind, count]) =>
-    count > 0 ? `, ${count.toLocaleString("en")} ${kind}` : "",
+  const claimed = Object.entries({ reserved, awaited, excluded }).map(([kind, count]) =>
+    count > 0 ? `, ${formatPoolSize(count)} ${kind}` : "",
   )
   const severity = share === 1 ? "bad" : share >= 0.8 ? "warn" : "good"
   return html`
     <p class="usage">
       <span>${family}: ${assigned.toLocaleString("en")} of ${formatPoolSize(size)} assigned${claimed.join("")}</span>
-      <b class=${severity}>${share === 1 ? "full" : `${formatPoolSize(free)} free`}</b>
+      <b class=${severity}>${share === 1 ? "full" : `${formatPoolSize(free)} free`}${retained > 0 && `, ${retained.toLocaleString("en")} of them retained`}</b>
     </p>
     <div class="bar" role="meter" aria-valuenow=${Math.round(100 * share)} aria-label=${`${pool} ${family}`}>
       <i class=${severity} style=${{ width: `${100 * share}%` }}></i>
@@ -100,7 +101,7 @@ export const formatPoolSize = (size: number): string =>
   size < 1e9 ? size.toLocaleString("en") : size.toExponential(0).replace("e+", "·10^").replace(/^1·/, "")
 
 function Cells({
-  range: { first, length, size, taken },
+  range: { first, length, size, taken, marks = [] },
   owners,
 }: {
   readonly range: RangeModel
@@ -116,11 +117,16 @@ function Cells({
       ${cells.map(({ offset, ip }) => {
         const last = formatLastGroup(first, offset)
         const isSkipped = size < length && (last === ".0" || last === ".255")
-        if (ip === undefined) return html`<span class="mono">${last}${isSkipped && " skipped"}</span>`
+        const mark = marks.find((one) => one.offset === offset)
+        if (mark)
+          return html`<span class=${mark.kind}><span class="mono">${last} ${mark.kind}</span>${mark.service && formatShortName(mark.service)}</span>`
+        if (ip === undefined)
+          return html`<span class=${`mono ${isSkipped ? "excluded" : ""}`}>${last}${isSkipped && " skipped"}</span>`
         const keys = owners.get(ip) ?? []
-        return html`<a href=${keys[0] && toHref({ view: "pools", service: keys[0] })}>
-          <b class="mono">${ip}</b>${keys.map(formatShortName).join(", ")}
-        </a>`
+        const toLink = (key: string) => toHref({ view: "pools", service: key })
+        return keys.length > 1
+          ? html`<span class="assigned"><b class="mono">${ip}</b>${keys.map((key) => html`<a href=${toLink(key)}>${formatShortName(key)}</a>`)}</span>`
+          : html`<a class="assigned" href=${keys[0] && toLink(keys[0])}><b class="mono">${ip}</b>${keys.map(formatShortName)}</a>`
       })}
       ${taken.length > maxCells && html`<span>${(taken.length - maxCells).toLocaleString("en")} more</span>`}
     </div>

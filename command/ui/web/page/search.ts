@@ -1,7 +1,5 @@
-import type { ServiceModel } from "../../model/view-model.ts"
-
-/** The search term for Services with a problem. */
-export const problemSearchTerm = "is:problem"
+import { parseSearch, problemSearchTerm, type SearchWord } from "../../model/search.ts"
+import type { PoolModel, ServiceModel } from "../../model/view-model.ts"
 
 const isFaulty = ({ problem, fault }: ServiceModel): boolean => (problem ?? fault) !== undefined
 
@@ -11,24 +9,36 @@ function listStates({ addresses, problem, fault, layer2, bgp }: ServiceModel): r
   return [...faults, layer2.length + bgp.length > 0 ? "announced" : "unknown", ...(bgp.length > 0 ? ["bgp"] : [])]
 }
 
-/** Splits `192.0.2.1:443` and `[2001:db8::1]:443`. Any other word is returned whole. */
-const splitPort = (word: string): readonly [host: string, port?: string] => {
-  const [, ipv4, ipv6, port] = /^(?:([\d.]+)|\[(.+)\]):(\d+)$/.exec(word) ?? []
-  return port === undefined ? [word] : [ipv4 ?? ipv6 ?? "", port]
+/** These words mean a state. As a part of a text, `announced` would also find what is "not announced". */
+const states = ["pending", "unannounced", "broken", "warning", "announced", "unknown", "bgp"]
+
+function matches(service: ServiceModel, { text: word, port }: SearchWord, pools: ReadonlyMap<string, string>): boolean {
+  const { key, addresses, pool = "", requestedPool = "", layer2, bgp, routers = [], ports, problem = "" } = service
+  // The past has no ports.
+  if (port !== undefined) return addresses.includes(word) && ports?.some((one) => one.startsWith(`${port}/`)) !== false
+  const names = [key, ...addresses, pool, requestedPool, ...addresses.flatMap((ip) => pools.get(ip) ?? [])]
+  const said = states.includes(word) ? [] : [problem]
+  const texts = [...names, ...layer2, ...bgp, ...routers, ...(ports ?? []), ...said]
+  return listStates(service).includes(word) || texts.some((text) => text.toLowerCase().includes(word))
 }
 
-/** Gives an IPv6 address its canonical form, in which the Services have theirs. */
-const toCanonical = (word: string): string =>
-  word.replace(/^\[?([\da-f]*:[\da-f]*:[\da-f:]*)/, (whole, ip: string) =>
-    whole.replace(ip, URL.parse(`http://[${ip}]`)?.hostname.slice(1, -1) ?? ip),
-  )
+/** Returns true if a search of several words stands as it is in what the Service's row says. */
+function hasPhrase({ problem, fault, bgp, addresses }: ServiceModel, words: readonly SearchWord[]): boolean {
+  const phrase = words.flatMap(({ text }) => (text === problemSearchTerm ? [] : text)).join(" ")
+  const row = [
+    problem,
+    problem && addresses.length > 0 && "not announced",
+    fault?.text,
+    bgp.length > 0 && `bgp from ${bgp.length} nodes`,
+  ]
+  return phrase.includes(" ") && row.some((text) => text && text.toLowerCase().includes(phrase))
+}
 
-function matches(service: ServiceModel, word: string): boolean {
-  const { key, addresses, pool = "", layer2, bgp, routers = [], ports = [] } = service
-  const [ip, port] = splitPort(word)
-  if (port !== undefined) return addresses.includes(ip) && ports.some((one) => one.startsWith(`${port}/`))
-  const texts = [key, ...addresses, pool, ...layer2, ...bgp, ...routers, ...ports]
-  return listStates(service).includes(word) || texts.some((text) => text.toLowerCase().includes(word))
+/** Adds the term for problems to a search, or removes it. */
+export function toggleProblems(search: string): string {
+  const words = search.split(/\s+/).filter(Boolean)
+  const others = words.filter((word) => word !== problemSearchTerm)
+  return (others.length < words.length ? others : [...others, problemSearchTerm]).join(" ")
 }
 
 /** What each column sorts by. */
@@ -52,12 +62,23 @@ export function selectServices(
   services: readonly ServiceModel[],
   search: string,
   sort: string,
+  pools: readonly PoolModel[] = [],
 ): readonly ServiceModel[] {
-  const words = search.toLowerCase().split(/\s+/).filter(Boolean).map(toCanonical)
-  const found = services.filter((service) => words.every((word) => matches(service, word)))
+  const words = parseSearch(search)
+  const taken =
+    words.length === 0
+      ? []
+      : pools.flatMap(({ name, ranges }) => ranges.flatMap((range) => range.taken.map(({ ip }) => [ip, name] as const)))
+  const byAddress = new Map(taken)
+  const needsFault = words.some(({ text }) => text === problemSearchTerm)
+  const found = services.filter(
+    (one) =>
+      words.every((word) => matches(one, word, byAddress)) || (hasPhrase(one, words) && (!needsFault || isFaulty(one))),
+  )
   const [, read] = Object.entries(columns).find(([name]) => name === sort.replace(/^-/, "")) ?? []
   if (read !== undefined)
     return found.sort((a, b) => (sort.startsWith("-") ? -1 : 1) * collator.compare(read(a), read(b)))
-  const rank = (one: ServiceModel) => 2 * Number(one.addresses.some((ip) => words.includes(ip))) + Number(isFaulty(one))
+  const rank = (one: ServiceModel) =>
+    2 * Number(words.some(({ text }) => one.addresses.includes(text))) + Number(isFaulty(one))
   return found.sort((a, b) => rank(b) - rank(a))
 }

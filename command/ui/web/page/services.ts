@@ -3,13 +3,20 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/ho
 import { formatElapsed } from "../../../../common/elapsed.ts"
 import type { ViewModel, ServiceModel } from "../../model/view-model.ts"
 import { goTo, type Route, toHref } from "./route.ts"
-import { columns, problemSearchTerm, selectServices } from "./search.ts"
+import { problemSearchTerm } from "../../model/search.ts"
+import { columns, selectServices, toggleProblems } from "./search.ts"
 import { formatCount } from "./format.ts"
 
 /** Lists the Services. Only the visible rows are rendered. */
-export function ServicesView({ model: { services }, place }: { readonly model: ViewModel; readonly place: Route }) {
+export function ServicesView({
+  model: { services, pools },
+  place,
+}: {
+  readonly model: ViewModel
+  readonly place: Route
+}) {
   const { service: selected, search = "", sort = "" } = place
-  const found = useMemo(() => selectServices(services, search, sort), [services, search, sort])
+  const found = useMemo(() => selectServices(services, search, sort, pools), [services, search, sort, pools])
   const find = (text: string) => goTo({ ...place, search: text }, "replace")
   const widths = useMemo(() => measureColumns(services), [services])
   const keys = handleArrowKeys(found, selected, search)
@@ -22,7 +29,7 @@ export function ServicesView({ model: { services }, place }: { readonly model: V
         value=${search}
         onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => find(currentTarget.value)}
       />
-      <button type="button" aria-pressed=${search === problemSearchTerm} onClick=${() => find(search === problemSearchTerm ? "" : problemSearchTerm)}>
+      <button type="button" aria-pressed=${search.includes(problemSearchTerm)} onClick=${() => find(toggleProblems(search))}>
         Only problems
       </button>
       <span class="muted">${formatCount(found.length, "Service")}</span>
@@ -113,6 +120,7 @@ function useVisibleRows(services: RowsProps["services"], { service: selected, se
     return () => resized.disconnect()
   }, [])
 
+  useLayoutEffect(() => box.current?.scrollTo({ top: 0 }), [search, sort])
   useLayoutEffect(() => {
     const at = services.findIndex(({ key }) => key === selected) * getRowHeight()
     const element = box.current

@@ -17,7 +17,9 @@ const entry = (days: number, what: "assigned" | "released", ip: string, name = i
 function estimateDays(entries: readonly SourcedHistoryEntry[], { days = 4, free = 12, sharers = [] as string[] } = {}) {
   const taken = [1, 2, 3, 4].map((offset) => ({ offset, ip: `192.0.2.${offset}` }))
   const ranges = [{ text: "192.0.2.0/28", first: "192.0.2.0", length: 16, size: 16, taken }]
-  const usage = [{ family: "IPv4", size: 16, assigned: 4, free, reserved: 0, awaited: 0, retained: 0 }] as const
+  const usage = [
+    { family: "IPv4", size: 16, assigned: 4, free, reserved: 0, awaited: 0, retained: 0, excluded: 0 },
+  ] as const
   const services = [...taken.map(({ ip }) => [ip, ip]), ...sharers.map((name) => [name, "192.0.2.1"])].map(
     ([name, ip = ""]) => ({ key: `default/${name}`, addresses: [ip], layer2: [], bgp: [] }),
   )

@@ -260,7 +260,8 @@ test("the timeline's filter takes a part of a name, unless something has exactly
   ])
   const find = (text: string) => groupTimelineItems(filterTimelineItems(items, text)).map(({ service }) => service)
   for (const text of ["WE", "node", "192.0.", "shop/w"]) t.deepEqual(find(text), ["shop/web", "shop/web-2"], text)
-  for (const text of ["shop/web", "192.0.2.2"]) t.deepEqual(find(text), ["shop/web"], text)
+  for (const text of ["shop/web", "192.0.2.2", "192.0.2.2:80", "svc/shop/web", "shop/web node-1"])
+    t.deepEqual(find(text), ["shop/web"], text)
   t.deepEqual(filterTimelineItems(items, "shop/w", true), [], "the details of a Service show no other's events")
 })
 

@@ -5,7 +5,7 @@ import type { ServiceModel } from "../../../../../command/ui/model/view-model.ts
 const place = { hash: "" }
 Object.assign(globalThis, { location: place, sessionStorage: { getItem: () => null } })
 const { formatPoolSize } = await import("../../../../../command/ui/web/page/pools.ts")
-const { selectServices } = await import("../../../../../command/ui/web/page/search.ts")
+const { selectServices, toggleProblems } = await import("../../../../../command/ui/web/page/search.ts")
 const { handleArrowKeys } = await import("../../../../../command/ui/web/page/services.ts")
 
 test("the displayed size of a pool is accurate", (t) => {
@@ -27,3 +27,26 @@ test("the search finds an IPv6 address in any spelling", (t) => {
     t.deepEqual(selectServices([web], word, ""), [web], word)
   t.deepEqual(selectServices([web], "2001:db8::54", ""), [])
 })
+
+test("the search finds what a row says, and each pool that a Service has or waits for", (t) => {
+  const common = { layer2: [], bgp: [] }
+  const services: readonly ServiceModel[] = [
+    { ...common, key: "a/silent", addresses: ["10.0.0.1"], problem: "not announced by any node" },
+    { ...common, key: "a/waits", addresses: [], requestedPool: "scarce", problem: "no address assigned yet" },
+    { ...common, key: "a/two", addresses: ["10.0.0.2", "10.1.0.1"], layer2: ["n1"], pool: "lan" },
+  ]
+  const range = { text: "", first: "", length: 1, size: 1, taken: [{ ip: "10.1.0.1", offset: 0 }] }
+  const pools = [{ name: "public", autoAssign: true, ranges: [range], usage: [], notes: [] }]
+  const find = (search: string) => selectServices(services, search, "", pools).map(({ key }) => key)
+  t.deepEqual(["not announced", "announced", "scarce", "public", "svc/two", "public is:problem"].map(find), [
+    ["a/silent"],
+    ["a/two"],
+    ["a/waits"],
+    ["a/two"],
+    ["a/two"],
+    [],
+  ])
+})
+
+test("the button for problems leaves the rest of the search", (t) =>
+  t.deepEqual(["shop", "shop is:problem"].map(toggleProblems), ["shop is:problem", "shop"]))

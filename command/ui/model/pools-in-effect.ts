@@ -1,0 +1,67 @@
+import { asString, getObjectAt, type JsonObject } from "../../../common/json.ts"
+import type { ConfigResources } from "../../../config/objects.ts"
+import { listBlocks, parsePools } from "../../../config/pools.ts"
+import { countPoolCapacity } from "../../../decisions/allocation/capacity.ts"
+import { parseIp } from "../../../protocols/ip.ts"
+import { prefixContains } from "../../../protocols/prefix.ts"
+import type { PoolUsage, ServiceModel } from "./view-model.ts"
+
+/* While a pool is invalid, the controller keeps its last valid pools. It writes the status only of those, which tells them apart. */
+
+type PoolResource = ConfigResources["pools"][number]
+
+export interface PoolsInEffect {
+  /** Those in effect first, and then the oldest, so that an overlap is blamed on the other pool. */
+  readonly ordered: readonly PoolResource[]
+  /** The pools that the controller does not use as they are written, with the usage of the version that it does use, if any. */
+  readonly ignored: ReadonlyMap<string, readonly PoolUsage[]>
+}
+
+const families = ["IPv4", "IPv6"] as const
+
+function readUsage(object: JsonObject | undefined): readonly PoolUsage[] {
+  const status = getObjectAt(object, "status")
+  return families.flatMap((family) => {
+    const [assigned = 0, free = 0] = ["assigned", "available"].map((name) => Number(status[name + family] ?? 0))
+    const none = { reserved: 0, awaited: 0, retained: 0, excluded: 0 }
+    return assigned + free > 0 ? { family, size: assigned + free, assigned, free, ...none } : []
+  })
+}
+
+/** Call it only if the pools are invalid. `objects` are the IPAddressPools as they are stored. */
+export function findPoolsInEffect(
+  { pools, namespaces }: ConfigResources,
+  objects: readonly JsonObject[],
+  services: readonly ServiceModel[],
+): PoolsInEffect {
+  const stored = new Map(objects.map((object) => [getObjectAt(object, "metadata")["name"], object]))
+  const users = Map.groupBy(services, ({ pool }) => pool)
+  const isInEffect = (resource: PoolResource) => {
+    const pool = parsePools([resource], namespaces, []).get(resource.name)
+    const usage = readUsage(stored.get(resource.name))
+    if (pool === undefined) return false
+    const blocks = listBlocks(pool)
+    const { ipv4, ipv6 } = countPoolCapacity({ ...pool, blocks })
+    // An excluded address that is in use counts as assigned.
+    const hasSize = families.every((name, i) => {
+      const { free = 0, size = 0 } = usage.find(({ family }) => family === name) ?? {}
+      const capacity = Number([ipv4, ipv6][i])
+      return free <= capacity && capacity <= size
+    })
+    const addresses = (users.get(resource.name) ?? []).flatMap(({ addresses: [ip = ""] }) => parseIp(ip) ?? [])
+    return hasSize && addresses.every((ip) => blocks.some((block) => prefixContains(block, ip)))
+  }
+
+  const getCreation = ({ name }: PoolResource) =>
+    asString(getObjectAt(stored.get(name), "metadata")["creationTimestamp"])
+  const oldestFirst = pools.toSorted((a, b) => getCreation(a).localeCompare(getCreation(b)))
+  // Without any status, as under an old MetalLB, nothing says what is in effect.
+  const isKnown = objects.some((object) => readUsage(object).length > 0)
+  const { used = [], others = [] } = Object.groupBy(oldestFirst, (pool) =>
+    !isKnown || isInEffect(pool) ? "used" : "others",
+  )
+  return {
+    ordered: [...used, ...others],
+    ignored: new Map(others.map(({ name }) => [name, readUsage(stored.get(name))])),
+  }
+}
