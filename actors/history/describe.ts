@@ -77,6 +77,10 @@ function describeAction(entry: HistoryEntry, daemonName: string): string {
       return `${daemonName} establishes a BGP session to ${entry.peer} (${entry.address})`
     case "session-down":
       return `${daemonName} loses the BGP session to ${entry.peer} (${entry.address})`
+    case "session-wanted":
+      return `${daemonName} wants a BGP session to ${entry.peer} (${entry.address})`
+    case "session-unwanted":
+      return `${daemonName} no longer wants a BGP session to ${entry.peer} (${entry.address})`
     case "routes-sent":
       return `${daemonName} advertises ${entry.routes} ${entry.routes === 1 ? "route" : "routes"} to ${entry.peer} (${entry.address})`
     case "path-up":

@@ -141,6 +141,9 @@ function getSubject(entry: HistoryEntry): string | undefined {
     case "session-up":
     case "session-down":
       return `session ${entry.peer}`
+    case "session-wanted":
+    case "session-unwanted":
+      return `wanted ${entry.peer}`
     case "path-up":
     case "path-down":
       return `path ${entry.address}`
@@ -170,6 +173,7 @@ const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
   "address-refused",
   "announcement-ended",
   "session-down",
+  "session-unwanted",
   "path-down",
   "configuration-adopted",
 ])

@@ -71,7 +71,8 @@ type Layer2HistoryEntry =
 /** A change in a speaker's BGP or BFD sessions. */
 type SessionEntry =
   | {
-      readonly type: "session-up" | "session-down"
+      /** A session is wanted from when its BGPPeer applies to the node, whether or not it ever comes up. */
+      readonly type: "session-up" | "session-down" | "session-wanted" | "session-unwanted"
       /** Name of the BGPPeer. */
       readonly peer: string
       readonly address: string
@@ -104,6 +105,8 @@ const fields: Readonly<Record<HistoryEntry["type"], readonly string[]>> = {
   "split-brain": ["ips", "node"],
   "session-up": ["peer", "address"],
   "session-down": ["peer", "address"],
+  "session-wanted": ["peer", "address"],
+  "session-unwanted": ["peer", "address"],
   "routes-sent": ["peer", "address", "routes"],
   "path-up": ["address"],
   "path-down": ["address"],

@@ -1,6 +1,7 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { SourcedHistoryEntry } from "./merge.ts"
 import { SilentNodes } from "./silence.ts"
+import { WantedSessions } from "./wanted-sessions.ts"
 
 export interface ReplayedAddress {
   readonly services: Set<ServiceKey>
@@ -16,8 +17,7 @@ export interface ReplayedAddress {
 /** Works out the announcements and sessions from history entries. Apply them oldest first, after `markStandIns`. */
 export class Replay {
   readonly addresses = new Map<string, ReplayedAddress>()
-  /** Whether each session is up, by node and peer. */
-  readonly sessions = new Map<string, Map<string, boolean>>()
+  readonly sessions = new WantedSessions()
   readonly silent = new SilentNodes()
   readonly #assigned = new Map<ServiceKey, readonly string[]>()
 
@@ -25,12 +25,7 @@ export class Replay {
   apply(entry: SourcedHistoryEntry, onMove?: (ip: string, address: ReplayedAddress) => void): void {
     const { type, by } = entry
     this.silent.apply(entry)
-    if (type === "session-up" || type === "session-down")
-      this.sessions.set(
-        by,
-        (this.sessions.get(by) ?? new Map<string, boolean>()).set(entry.peer, type === "session-up"),
-      )
-    if (type === "started" || type === "stopped") this.sessions.delete(by)
+    this.sessions.apply(entry)
     // An assignment replaces all addresses of its Service.
     if (type === "address-assigned" || type === "address-kept") {
       for (const ip of this.#assigned.get(entry.service) ?? []) this.addresses.get(ip)?.services.delete(entry.service)

@@ -13,6 +13,7 @@ export function buildSessionEntries(
   for (const { name: peer, address, state, sinceMs, prefixesSent, lastError } of now) {
     const earlier = known.get(peer)
     known.delete(peer)
+    if (earlier === undefined) entries.push({ peer, address, atMs: Math.min(atMs, sinceMs), type: "session-wanted" })
     const [wasUp, isUp] = [earlier?.state === "established", state === "established"]
     // If the session is up in both status reports, a changed `sinceMs` means that it went down and came back up between them.
     const wasLost = wasUp && (!isUp || earlier?.sinceMs !== sinceMs)
@@ -23,8 +24,10 @@ export function buildSessionEntries(
       entries.push({ peer, address, atMs, type: "routes-sent", routes: prefixesSent })
   }
   const reason = "the BGPPeer no longer applies to this node"
-  for (const { name: peer, address, state } of known.values())
+  for (const { name: peer, address, state } of known.values()) {
     if (state === "established") entries.push({ peer, address, atMs, type: "session-down", reason })
+    entries.push({ peer, address, atMs, type: "session-unwanted" })
+  }
   return entries
 }
 

@@ -1,5 +1,6 @@
 import { estimateClockOffsetMs, type FetchedHistory, type SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import type { History } from "../../actors/history/messages.ts"
+import type { Coverage } from "../../actors/history/speakers.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
 import { askEach } from "./connect/ask-each.ts"
@@ -45,14 +46,11 @@ export async function reduceHistories<Reduced extends object>(
   return { responses, silent }
 }
 
-/** Finds the speakers whose records begin after `atMs`. Only a speaker knows what it has announced. */
-export function assessCoverage(responses: readonly Omit<HistoryResponse, "daemon">[], atMs: number) {
-  const speakers = responses.filter(({ history }) => history.component === "speaker")
-  const late = speakers.flatMap(({ history: { name, nowMs, oldestMs = nowMs }, ...timing }) =>
-    oldestMs - estimateClockOffsetMs(nowMs, timing) > atMs ? name : [],
+/** Returns since when each speaker has records, by this machine's clock. Only a speaker knows what it has announced. */
+export const listCoverage = (responses: readonly Omit<HistoryResponse, "daemon">[]): readonly Coverage[] =>
+  responses.flatMap(({ history: { component, name, nowMs, oldestMs = nowMs }, ...timing }) =>
+    component === "speaker" ? { name, fromMs: oldestMs - estimateClockOffsetMs(nowMs, timing) } : [],
   )
-  return { late, isAnyKnown: late.length < speakers.length }
-}
 
 /** Whether a controller leads. It is `unconfirmed` if only standbys have responded, but not every controller has. */
 export type LeaderState = "leads" | "none" | "unconfirmed"

@@ -1,10 +1,10 @@
 import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
-import { reconstructState } from "../../../actors/history/historical-state.ts"
+import { type Moment, reconstructMoment } from "../../../actors/history/moment.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { ForbiddenError, UserError } from "../../../common/user-error.ts"
 import { exitCode } from "../../../common/exit-code.ts"
 import {
-  assessCoverage,
+  listCoverage,
   createServiceTest,
   expandToAddresses,
   type Histories,
@@ -12,7 +12,7 @@ import {
 } from "../../admin/history.ts"
 import { followHistories } from "../history/follow.ts"
 import { mergePacked, type PackedHistory, packHistory } from "../history/packed.ts"
-import { describeGap, describeHistoricalState, describeHistoryStart, formatHistoryPages } from "../history/text.ts"
+import { describeGap, describeMoment, describeHistoryStart, formatHistoryPages } from "../history/text.ts"
 import { formatTenures, readTenures, toTenureEntry } from "../history/tenures.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../../common/output.ts"
@@ -67,9 +67,9 @@ async function showHistory(
 
   return withDaemons(options, async ({ daemons, missing }) => {
     if (daemons.length + missing.length === 0) throw new UserError("No controller or speaker found.")
-    // With --at, fetch the whole history, because the state at that time is rebuilt from all earlier entries.
+    // With --at, fetch the whole history, because the state at that time is rebuilt from all entries.
     const { listEntries, responses, silent, subjects } = await queryHistories(
-      names,
+      atMs === undefined ? names : [],
       daemons,
       atMs === undefined ? { sinceMs: fromMs } : {},
     )
@@ -79,7 +79,8 @@ async function showHistory(
     const errors = [...missing, ...silent]
     if (atMs !== undefined) {
       for (const error of errors) printError(`troupe: ${error}`)
-      return printHistoricalState(listEntries(responses), atMs, responses, errors.length > 0, options.output)
+      const moment = reconstructMoment(listEntries(responses), listCoverage(responses), atMs)
+      return printMoment(selectSubjects(moment, names), atMs, errors.length > 0, options.output)
     }
 
     const entries = listEntries(responses)
@@ -150,23 +151,36 @@ async function queryHistories(
   return { ...second, listEntries, subjects: more }
 }
 
+/** Keeps what concerns one of these addresses, Services, nodes or BGPPeers. */
+function selectSubjects(moment: Moment, names: readonly string[]): Moment {
+  if (names.length === 0) return moment
+  const isNamed = createServiceTest(names)
+  const addresses = [...moment.addresses].filter(([ip, { services, layer2 = "", bgp }]) =>
+    [ip, layer2, ...bgp, ...services].some(isNamed),
+  )
+  const sessions = moment.sessions.filter(({ node, peer, address }) => [node, peer, address].some(isNamed))
+  return { ...moment, addresses: new Map(addresses), sessions }
+}
+
 /** Returns the exit code. */
-function printHistoricalState(
-  entries: Iterable<SourcedHistoryEntry>,
-  atMs: number,
-  responses: Histories["responses"],
-  lacksDaemons: boolean,
-  output: OutputFormat,
-): number {
-  const state = reconstructState(entries, atMs)
-  const { late, isAnyKnown } = assessCoverage(responses, atMs)
-  const isComplete = isAnyKnown && late.length === 0 && !lacksDaemons
+function printMoment(moment: Moment, atMs: number, lacksDaemons: boolean, output: OutputFormat): number {
+  const list = (wanted: string) => [...moment.speakers].flatMap(([node, state]) => (state === wanted ? node : []))
+  const unknown = list("unknown")
+  const isAnyKnown = unknown.length < moment.speakers.size
+  const isComplete = isAnyKnown && unknown.length === 0 && !lacksDaemons
   if (isStructuredOutput(output)) {
-    const known = isAnyKnown && { ...state, addresses: Object.fromEntries(state.addresses) }
-    printStructured(output, { complete: isComplete, unknownNodes: late, ...known })
+    const known = isAnyKnown && {
+      addresses: Object.fromEntries(moment.addresses),
+      sessions: moment.sessions.flatMap(({ node, peer, state }) =>
+        state === "unknown" ? [] : { node, peer, isUp: state === "up" },
+      ),
+      silent: list("silent"),
+      stopped: list("stopped"),
+    }
+    printStructured(output, { complete: isComplete, unknownNodes: unknown, ...known })
   } else {
-    const gap = isComplete ? undefined : describeGap(atMs, late, isAnyKnown)
-    print(isAnyKnown ? describeHistoricalState(state, gap) : (gap ?? ""))
+    const gap = isComplete ? undefined : describeGap(atMs, unknown, isAnyKnown)
+    print(isAnyKnown ? describeMoment(moment, gap) : (gap ?? ""))
   }
   return isComplete ? exitCode.ok : exitCode.unknown
 }

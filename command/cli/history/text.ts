@@ -1,5 +1,5 @@
 import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
-import type { HistoricalState } from "../../../actors/history/historical-state.ts"
+import type { Moment } from "../../../actors/history/moment.ts"
 import { describeEntry, formatEntrySource } from "../../../actors/history/describe.ts"
 import { markStandIns } from "../../../actors/history/stand-ins.ts"
 import type { History } from "../../../actors/history/messages.ts"
@@ -44,22 +44,34 @@ export function describeHistoryStart(histories: readonly Pick<History, "name" | 
   return `The records begin at ${formatLocalTime(firstMs)}${late.length === 0 ? "" : gap}.`
 }
 
-/** Says why the state at a time is not known. `late` has the nodes whose records begin after it. */
-export function describeGap(atMs: number, late: readonly string[], isAnyKnown: boolean): string {
-  const why = late.length > 0 ? `the records of ${formatList(late)} begin later` : "not every speaker has answered"
+/** Says why the state at a time is not known. `unknown` has the nodes without records of it. */
+export function describeGap(atMs: number, unknown: readonly string[], isAnyKnown: boolean): string {
+  const why =
+    unknown.length > 0
+      ? `the records of ${formatList(unknown)} begin later, or break off`
+      : "not every speaker has answered"
   return `It is not known what ${isAnyKnown ? "the other nodes" : "was"} announced at ${formatLocalTime(atMs)}: ${why}.`
 }
 
 /** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */
-export function describeHistoricalState({ addresses, sessions, silent }: HistoricalState, gap?: string): string {
+export function describeMoment({ addresses, sessions, speakers }: Moment, gap?: string): string {
+  const name = (node = "-") => (speakers.get(node) === "unknown" ? `${node} (last known)` : node)
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0
       ? []
-      : [[ip, services.join(", ") || "-", layer2 ?? "-", bgp.join(", ") || "-"]],
+      : [[ip, services.join(", ") || "-", name(layer2), bgp.join(", ") || "-"]],
   )
-  const down = sessions.filter(({ isUp }) => !isUp).map(({ node, peer }) => `${node} had no BGP session with ${peer}`)
+  const down = sessions
+    .filter(({ node, state }) => state === "down" && speakers.get(node) === "running")
+    .map(({ node, peer }) => `${node} had no BGP session with ${peer}`)
   const none = gap === undefined ? "nothing was announced" : "The records that reach back show no announcement."
   const found = rows.length === 0 ? none : formatTable([["ADDRESS", "SERVICE", "LAYER 2", "BGP"], ...rows])
-  const unheard = silent.map((node) => `${node} did not respond, so its BGP sessions and routes are unknown`)
+  const unheard = [...speakers].flatMap(([node, state]) =>
+    state === "silent"
+      ? `${node} did not respond`
+      : state === "stopped"
+        ? `the speaker on ${node} was not running`
+        : [],
+  )
   return [found, [...unheard, ...down].join("\n"), gap].filter(Boolean).join("\n\n")
 }

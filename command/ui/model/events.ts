@@ -175,6 +175,8 @@ function describeGroup(group: Group): string {
     "address-released": `${addresses} released by ${services}`,
     "session-up": `${sources} established a BGP session to ${peer}`,
     "session-down": `${sources} lost the BGP session to ${peer}`,
+    "session-wanted": `${sources} began to want a BGP session to ${peer}`,
+    "session-unwanted": `${sources} gave up the BGP session to ${peer}`,
     "routes-sent": `${sources} sent routes to ${peer}`,
     "configuration-adopted": `${sources} loaded the configuration`,
     started: `${sources} started`,

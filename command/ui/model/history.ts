@@ -1,12 +1,14 @@
 import { mergeHistories, type SourcedHistoryEntry } from "../../../actors/history/merge.ts"
 import { type HistoricalState, reconstructState } from "../../../actors/history/historical-state.ts"
+import { reconstructMoment } from "../../../actors/history/moment.ts"
+import { listSessionChanges } from "../../../actors/history/session-changes.ts"
+import type { Coverage } from "../../../actors/history/speakers.ts"
 import { filterTimelineItems, groupTimelineItems, listTimelineItems } from "./events.ts"
-import { assessCoverage, tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
+import { listCoverage, tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
 import { type Daemon, type FoundDaemons, OnlyMetallbError } from "../../admin/connect/daemons.ts"
 import { memoize } from "../../../common/collections.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { estimateExhaustionMs } from "./forecast.ts"
-import { RecordGaps } from "./gaps.ts"
 import type { Timeline, ViewModel, BgpSessionHistory } from "./view-model.ts"
 import { buildPastViewModel } from "./past-view-model.ts"
 
@@ -14,8 +16,8 @@ import { buildPastViewModel } from "./past-view-model.ts"
 export interface MergedHistory {
   /** Returns the latest `count` entries of the event history, oldest first. */
   readonly newest: (count: number) => readonly SourcedHistoryEntry[]
-  /** Returns the events about the address, Service, node or router with this name, or a part of it. An empty one selects all. */
-  readonly getTimeline: (name: string, isExact?: boolean) => Timeline
+  /** Returns the events that match a search: the latest, or those around `atMs`. */
+  readonly getTimeline: (search: string, isExact?: boolean, atMs?: number) => Timeline
   /** Returns the state after the latest entry. */
   readonly present: () => HistoricalState
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
@@ -32,6 +34,7 @@ export interface MergedHistory {
 const maxKept = 300_000
 const maxGrouped = 10_000
 const maxShown = 1_000
+const maxFailures = 100
 /** The maximum number of daemons whose event history is watched. Each needs its own connection through the API server. */
 const maxFollowed = 200
 /** The number of daemons whose whole history is read at once. Each can send 4 MB. */
@@ -55,7 +58,9 @@ export function watchHistory(
   const next = new Map<string, string>()
   /** Without its entries. It tells how far back the daemon's records reach. */
   const firstResponses = new Map<string, HistoryResponse>()
-  const gaps = new RecordGaps()
+  /** When each daemon last answered, and when it last did before each failure. */
+  const [lastHeardMs, heardMs] = [new Map<string, number>(), new Map<string, readonly number[]>()]
+  const merged = new Set<string>()
   const errors = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
@@ -115,13 +120,14 @@ export function watchHistory(
       )
       if (stopped.signal.aborted) break
       if (typeof response === "string") {
+        if (!errors.has(name) && lastHeardMs.has(name))
+          heardMs.set(name, [...(heardMs.get(name) ?? []), lastHeardMs.get(name) ?? 0].slice(-maxFailures))
         errors.set(name, response)
-        gaps.open(name, Date.now())
         scheduleDiscovery(discoveryRetryMs)
         break
       }
       errors.delete(name)
-      gaps.close(name, response)
+      lastHeardMs.set(name, response.requestedAtMs)
       if (!firstResponses.has(name))
         firstResponses.set(name, { ...response, history: { ...response.history, entries: [] } })
       next.set(name, response.history.next)
@@ -141,38 +147,47 @@ export function watchHistory(
 
   function flush(): void {
     flushTimer = undefined
-    const merged = mergeHistories(pending)
+    const added = mergeHistories(pending)
+    for (const { daemon } of pending) merged.add(daemon.name)
     pending = []
-    entries = [...entries, ...merged].toSorted((a, b) => a.atMs - b.atMs).slice(-maxKept)
-    onEntries(merged.filter(({ atMs }) => atMs > startMs))
+    entries = [...entries, ...added].toSorted((a, b) => a.atMs - b.atMs).slice(-maxKept)
+    onEntries(added.filter(({ atMs }) => atMs > startMs))
+  }
+
+  function getCoverage(): readonly Coverage[] {
+    const keptMs = entries.length < maxKept ? -Infinity : (entries[0]?.atMs ?? 0)
+    return listCoverage([...firstResponses.values()]).map(({ name, fromMs }) => {
+      const unmergedMs = pending.find(({ daemon }) => daemon.name === name)?.history.entries[0]?.atMs
+      const untilMs = unmergedMs ?? (errors.has(name) ? lastHeardMs.get(name) : undefined)
+      // Before the first merge, none of its entries count.
+      const isMerged = merged.has(name) || unmergedMs === undefined
+      return omitUndefined({
+        name,
+        fromMs: isMerged ? Math.max(fromMs, keptMs) : Infinity,
+        untilMs,
+        heardMs: heardMs.get(name),
+      })
+    })
   }
 
   void discover()
   return {
     newest: (count) => entries.slice(-count),
     present: () => reconstructPresent(entries),
-    getTimeline(name, isExact) {
+    getTimeline(search, isExact, atMs = Infinity) {
       const items = listTimelineItems(entries)
-      const found = name === "" ? items : filterTimelineItems(items, name, isExact)
-      const events = groupTimelineItems(found.slice(-maxGrouped))
+      const found = search === "" ? items : filterTimelineItems(items, search, isExact)
+      const events = groupTimelineItems(sliceAround(found, atMs, maxGrouped))
       return {
-        events: events.slice(-maxShown).toReversed(),
+        events: sliceAround(events, atMs, maxShown).toReversed(),
         count: events.length + Math.max(0, found.length - maxGrouped),
         errors: [...missing, ...errors.values()],
         hasRecords: firstResponses.values().some(({ history }) => history.component === "speaker"),
       }
     },
-    model(atMs, now) {
-      const { late } = assessCoverage([...firstResponses.values()], atMs)
-      const isKept = entries.length < maxKept || (entries[0]?.atMs ?? 0) <= atMs
-      const unmerged = pending.flatMap(({ daemon, history }) =>
-        (history.entries[0]?.atMs ?? 0) <= atMs ? daemon.name : [],
-      )
-      const unknown = new Set([...late, ...gaps.listAt(atMs), ...unmerged])
-      const recorded = new Set(isKept ? firstResponses.keys() : []).difference(unknown)
-      return buildPastViewModel(reconstructState(entries, atMs), recorded, atMs, now)
-    },
-    sessions: () => buildSessionHistories(entries),
+    model: (atMs, now) => buildPastViewModel(reconstructMoment(entries, getCoverage(), atMs), atMs, now),
+    sessions: () =>
+      listSessionChanges(entries, getCoverage()).map(({ node, peer: router, changes }) => ({ node, router, changes })),
     subnets,
     fullInMs: (now) => estimateExhaustionMs(now, entries),
     stop() {
@@ -186,18 +201,12 @@ const reconstructPresent = memoize((entries: readonly SourcedHistoryEntry[]) =>
   reconstructState(entries, Number.POSITIVE_INFINITY),
 )
 
-function buildSessionHistories(entries: readonly SourcedHistoryEntry[]): readonly BgpSessionHistory[] {
-  const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
-  for (const { atMs, by: node, ...entry } of entries) {
-    if (entry.type === "session-up" || entry.type === "session-down") {
-      const key = `${node} ${entry.peer}`
-      const session = sessions.get(key) ?? { node, router: entry.peer, changes: [] }
-      session.changes.push({ atMs, up: entry.type === "session-up" })
-      sessions.set(key, session)
-    } else if (entry.type === "started")
-      // The speaker has restarted, so its BGP sessions went down even though no history entry says so.
-      for (const session of sessions.values())
-        if (session.node === node && session.changes.at(-1)?.up === true) session.changes.push({ atMs, up: false })
-  }
-  return [...sessions.values()]
+/** Returns up to `count` items, of which half follow `atMs` if there are so many. They are sorted oldest first. */
+function sliceAround<T extends { readonly atMs: number }>(
+  items: readonly T[],
+  atMs: number,
+  count: number,
+): readonly T[] {
+  const end = Math.min(items.length, Math.max(count, items.findLastIndex((item) => item.atMs <= atMs) + count / 2))
+  return items.slice(Math.max(0, end - count), end)
 }

@@ -1,78 +1,107 @@
-import type { HistoricalState } from "../../../actors/history/historical-state.ts"
+import type { Moment } from "../../../actors/history/moment.ts"
+import type { SpeakerState } from "../../../actors/history/speakers.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { NodeModel, ViewModel, ServiceModel, SessionModel } from "./view-model.ts"
+import type { NodeModel, RouterModel, ServiceModel, SessionModel, ViewModel } from "./view-model.ts"
+
+const speakerStates: Readonly<Record<SpeakerState, NodeModel["speaker"]>> = {
+  running: "ready",
+  stopped: "not-ready",
+  silent: "silent",
+  unknown: "no-records",
+}
 
 /**
- * Builds a view model of the cluster as it was at `atMs`. Nodes and routers have no history, so the current ones are used.
- * @param recorded The nodes whose records cover that time.
+ * Builds the view model of a past moment. `now` only lends its labels, such as a node's addresses, and the speakers whose records
+ * could not be read, which are unknown.
  */
-export function buildPastViewModel(
-  { addresses, sessions, silent }: HistoricalState,
-  recorded: ReadonlySet<string>,
-  atMs: number,
-  now: ViewModel,
-): ViewModel {
-  const getSpeakerState = ({ name, speaker }: NodeModel): NodeModel["speaker"] =>
-    silent.includes(name) ? "silent" : recorded.has(name) ? "not-known" : speaker === "none" ? "none" : "no-records"
-  const nodes = now.nodes.map((node) =>
+export function buildPastViewModel(moment: Moment, atMs: number, now: ViewModel): ViewModel {
+  const present = new Map(now.nodes.map((node) => [node.name, node]))
+  const unread = now.nodes.flatMap(({ name, speaker }) => (speaker === "none" ? [] : name))
+  const nodes = [...new Set([...moment.speakers.keys(), ...unread])].sort().map((name) =>
     omitUndefined<NodeModel>({
-      name: node.name,
-      addresses: node.addresses,
-      segment: node.segment,
-      speaker: getSpeakerState(node),
+      name,
+      addresses: present.get(name)?.addresses ?? [],
+      segment: present.get(name)?.segment,
+      speaker: speakerStates[moment.speakers.get(name) ?? "unknown"],
     }),
   )
+  const routers = buildRouters(moment, now)
   const isComplete = nodes.every(({ speaker }) => speaker !== "no-records")
-  const services = new Map<string, ServiceModel>()
-  const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))
-  for (const [ip, { services: keys, layer2, bgp: last }] of addresses)
-    for (const key of keys) {
-      const bgp = last.filter((node) => recorded.has(node))
-      const known = services.get(key)
-      const answering = [...new Set([...(known?.layer2 ?? []), ...(layer2 === undefined ? [] : [layer2])])]
-      const routing = [...new Set([...(known?.bgp ?? []), ...bgp])]
-      services.set(
-        key,
-        omitUndefined({
-          key,
-          addresses: [...(known?.addresses ?? []), ip],
-          pool: pools.get(key),
-          layer2: answering,
-          bgp: routing,
-          parts: [...(known?.parts ?? []), { addresses: [ip], layer2: layer2 === undefined ? [] : [layer2], bgp }],
-          problem: isComplete && answering.length + routing.length === 0 ? "no node announced this Service" : undefined,
-        }),
-      )
-    }
-
   return {
-    ...now,
+    cluster: now.cluster,
     atMs,
     nodes,
-    services: Array.from(services.values(), omitEqualParts).sort((a, b) => (a.key < b.key ? -1 : 1)),
-    sessions: [
-      ...sessions
-        .filter(({ node }) => recorded.has(node))
-        .map(({ node, peer, isUp }) => toSession(node, peer, isUp, isUp ? "Established" : "down")),
-      ...now.sessions.flatMap(({ node, router }) =>
-        silent.includes(node) ? toSession(node, router, false, "unknown") : [],
-      ),
-    ],
+    services: buildServices(moment, isComplete, now),
+    pools: [],
+    routers,
+    sessions: buildSessions(moment, nodes, routers),
+    health: { headline: "Unknown", severity: "plain", scope: "", counts: [], problems: [] },
   }
 }
 
-const toSession = (node: string, router: string, up: boolean, state: string): SessionModel => ({
-  node,
-  router,
-  up,
-  state,
-  bfd: "",
-})
+function buildRouters({ sessions }: Moment, now: ViewModel): readonly RouterModel[] {
+  return [...Map.groupBy(sessions, ({ peer }) => peer)]
+    .map(([name, own]) => ({
+      name,
+      address: new Set(own.map(({ address }) => address)).size === 1 ? (own[0]?.address ?? "") : "varies",
+      asn: now.routers.find((router) => router.name === name)?.asn ?? "",
+    }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+}
 
-/** The history does not say which addresses were additional, so they are told apart only if their nodes differ. */
-function omitEqualParts({ parts = [], ...service }: ServiceModel): ServiceModel {
-  const isEqual = parts.every(
-    ({ layer2, bgp }) => layer2.length === service.layer2.length && bgp.length === service.bgp.length,
+/** A node of which no session is recorded, because its records are missing, may have had one with each router. */
+function buildSessions(
+  moment: Moment,
+  nodes: readonly NodeModel[],
+  routers: readonly RouterModel[],
+): readonly SessionModel[] {
+  const toSession = (node: string, router: string, state: string): SessionModel => ({
+    node,
+    router,
+    up: state === "up",
+    state: state === "up" ? "Established" : state,
+    bfd: "",
+    ...(state === "unknown" && { unknown: true }),
+  })
+  const recorded = new Set(moment.sessions.map(({ node }) => node))
+  return [
+    ...moment.sessions.map(({ node, peer, state }) => toSession(node, peer, state)),
+    ...nodes.flatMap(({ name, speaker }) =>
+      speaker === "ready" || recorded.has(name) ? [] : routers.map((router) => toSession(name, router.name, "unknown")),
+    ),
+  ]
+}
+
+function buildServices({ addresses, sessions }: Moment, isComplete: boolean, now: ViewModel): readonly ServiceModel[] {
+  const connected = new Set(sessions.flatMap(({ node, state }) => (state === "up" ? node : [])))
+  const present = new Map(now.services.map((service) => [service.key, service]))
+  const all = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
+    services.map((key) => ({
+      key,
+      part: {
+        addresses: [ip],
+        layer2: layer2 === undefined ? [] : [layer2],
+        bgp: bgp.filter((node) => connected.has(node)).sort(),
+      },
+    })),
   )
-  return isEqual ? service : { ...service, parts }
+  return [...Map.groupBy(all, ({ key }) => key)]
+    .map(([key, own]) => {
+      const parts = own.map(({ part }) => part)
+      const collect = (field: "addresses" | "layer2" | "bgp") => [...new Set(parts.flatMap((part) => part[field]))]
+      const [ips, layer2, bgp] = [collect("addresses"), collect("layer2"), collect("bgp")]
+      // The history does not say which addresses were additional, so they are told apart only if their nodes differ.
+      const isEqual = parts.every((part) => part.layer2.length === layer2.length && part.bgp.length === bgp.length)
+      return omitUndefined<ServiceModel>({
+        key,
+        addresses: ips,
+        pool: present.get(key)?.addresses.some((ip) => ips.includes(ip)) ? present.get(key)?.pool : undefined,
+        layer2,
+        bgp,
+        parts: isEqual ? undefined : parts,
+        problem:
+          isComplete && layer2.length + bgp.length === 0 ? "not announced by any node that has records" : undefined,
+      })
+    })
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
 }

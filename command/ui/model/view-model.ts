@@ -75,9 +75,9 @@ export interface NodeModel {
     | "silent"
     // The node has no speaker Pod.
     | "none"
-    // The speaker's state is unknown, because its Pod cannot be read or the dashboard shows a past time.
+    // The speaker's state is unknown, because its Pod cannot be read.
     | "not-known"
-    // The dashboard shows a time before the records of the node's speaker begin.
+    // The dashboard shows a time of which the node's speaker has no records.
     | "no-records"
   /** The reason why the node is not allowed to announce Service addresses. Absent if it is allowed to. */
   readonly problem?: string
@@ -179,6 +179,8 @@ export interface SessionModel {
   readonly node: string
   readonly router: string
   readonly up: boolean
+  /** Set for a past time of which the records do not say whether the session was up. */
+  readonly unknown?: true
   /** The session's BGP state as its BGPSessionState object reports it, or "speaker not ready". */
   readonly state: string
   readonly bfd: string
@@ -218,8 +220,8 @@ export interface Timeline {
 export interface BgpSessionHistory {
   readonly node: string
   readonly router: string
-  /** The times at which the session went up or down, oldest first. */
-  readonly changes: readonly { readonly atMs: number; readonly up: boolean }[]
+  /** Oldest first. */
+  readonly changes: readonly { readonly atMs: number; readonly state: "up" | "down" | "unknown" }[]
 }
 
 /** A fault that can be injected in a lab. */

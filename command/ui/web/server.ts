@@ -25,7 +25,7 @@ export interface DashboardContent {
   /** Runs network tests for a Service. `client` is empty, or a value of `troupe diagnose --from`. */
   readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
   /** Returns the timeline of past events for the named address, Service, node or router. An empty name selects all events. */
-  readonly past: (subject: string, isExact: boolean) => Timeline
+  readonly past: (subject: string, isExact: boolean, atMs?: number) => Timeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
   readonly modelAt: (atMs: number) => ViewModel
   /** Returns the state changes of all BGP sessions. */
@@ -123,7 +123,9 @@ async function handleApiRequest(
       case "GET /api/diagnosis":
         return jsonResponse((await content.diagnosis(service, query.get("from") ?? "")) ?? null)
       case "GET /api/past":
-        return jsonResponse(content.past(query.get("subject") ?? service, service !== ""))
+        return jsonResponse(
+          content.past(query.get("subject") ?? service, service !== "", Number(query.get("ms")) || undefined),
+        )
       case "GET /api/model-at":
         return jsonResponse(content.modelAt(Number(query.get("ms"))))
       case "GET /api/sessions-past":

@@ -4,6 +4,7 @@ import fs from "node:fs"
 import type { Page } from "playwright-core"
 import { runDashboard } from "../../../command/ui/web/run.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { open, startBrowser } from "../../support/browser/chromium.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
@@ -39,8 +40,89 @@ async function expect(title: string, page: Page, selector: string, text: RegExp)
   console.log(`${title}: ${await found.innerText()}`)
 }
 
-const roleOptions = ["viewer", "debugger"].map(
-  (name) => `--set-json=rbac.${name}s=${JSON.stringify([{ kind: "ServiceAccount", name, namespace: "default" }])}`,
+const go = (page: Page, hash: string) => page.goto(page.url().replace(/#.*/, hash))
+
+/** The webhook refuses an overlapping pool and a malformed reservation, so the page meets them only if they got past it. */
+async function checkMistakes(page: Page): Promise<void> {
+  const pool = (name: string, range: string, annotations = {}) => ({
+    apiVersion: "metallb.io/v1beta1",
+    kind: "IPAddressPool",
+    metadata: { name, namespace: systemNamespace, annotations },
+    spec: { addresses: [range] },
+  })
+  const overlapping = pool("added", "192.0.2.200/31")
+  const malformed = pool("malformed", "203.0.113.0/30", { "troupe.dev/reservations": "web=203.0.113.1" })
+  await go(page, "#/plan")
+  for (const [object, text] of [
+    [overlapping, /overlaps/],
+    [malformed, /NAMESPACE.NAME=ADDRESS/],
+  ] as const) {
+    await assert.rejects(cluster.apply([object]), text)
+    await page.getByRole("textbox").fill(JSON.stringify(object))
+    await page.getByRole("button", { name: "Show what would change" }).click()
+    await expect(`the plan of ${object.metadata.name}`, page, ".answer", text)
+  }
+
+  const hooks = (await cluster.kubectl(["get", "validatingwebhookconfigurations", "-o=name"])).trim().split("\n")
+  const saved = JSON.parse(await cluster.kubectl(["get", "validatingwebhookconfigurations", "-o=json"])) as {
+    items: { metadata: { name: string } }[]
+  }
+  await cluster.kubectl(["delete", ...hooks])
+  await pollUntil("storing the pools", 30_000, () =>
+    cluster.apply([overlapping, malformed]).then(
+      () => true,
+      () => false,
+    ),
+  )
+  await cluster.apply(saved.items.map((item) => ({ ...item, metadata: { name: item.metadata.name } })))
+  await go(page, "#/pools")
+  await expect("a stored overlap", page, ".pool", /^added.*ignores this pool.*overlaps/)
+  await expect("the pool in use", page, ".pool:not(:has(.warning))", /IPv4: 1 of/)
+  await cluster.kubectl(["-n", systemNamespace, "delete", "ipaddresspool", "added"])
+  await expect("a stored malformed reservation", page, ".pool", /^malformed.*NAMESPACE.NAME=ADDRESS/)
+  await cluster.kubectl(["-n", systemNamespace, "delete", "ipaddresspool", "malformed"])
+
+  const setTarget = (value: string | number) =>
+    cluster.kubectl([
+      "patch",
+      "service",
+      "web",
+      "--type=json",
+      "-p",
+      JSON.stringify([{ op: "replace", path: "/spec/ports/0/targetPort", value }]),
+    ])
+  const target = (await cluster.kubectl(["get", "service", "web", "-o=jsonpath={.spec.ports[0].targetPort}"])).trim()
+  await setTarget("misnamed")
+  await go(page, "#/services/default/web")
+  await expect("a wrong targetPort", page, ".details", /has no IPv4 endpoints.*What to do|What to do.*targetPort/)
+  await setTarget(Number(target) || target)
+  await go(page, "#/map")
+  await expect("the mended cluster", page, ".headline", isGreen)
+}
+
+/** A speaker's Pod is replaced, which loses its records. A new dashboard reads the others' through port forwarding. */
+async function checkPast(): Promise<void> {
+  const at = new Date().toISOString()
+  await cluster.kubectl([
+    "-n",
+    systemNamespace,
+    "delete",
+    "pod",
+    "--field-selector=spec.nodeName=node-2",
+    "-l",
+    "app.kubernetes.io/component=speaker",
+  ])
+  const page = await openAs("latecomer")
+  await go(page, `#/timeline?at=${at}`)
+  await expect("the past of a speaker with records", page, "[data-node=node-1].good", /node-1/)
+  await expect("the past of a replaced speaker", page, "[data-node=node-2]", /Unknown: no records/)
+  await expect("its session", page, "[data-router]", /1 of 1 BGP session up, 1 unknown/)
+  await page.close()
+}
+
+const roleOptions = Object.entries({ viewers: ["viewer"], debuggers: ["debugger", "latecomer"] }).map(
+  ([role, names]) =>
+    `--set-json=rbac.${role}=${JSON.stringify(names.map((name) => ({ kind: "ServiceAccount", name, namespace: "default" })))}`,
 )
 const isGreen = /No problems found/
 
@@ -75,6 +157,9 @@ try {
   assert.doesNotMatch(await page.locator(".headline").innerText(), isGreen)
   for (const node of cluster.layout.nodes) await runShellOnHost(node, "nft delete table inet kubelet")
   await expect("with port forwarding again", page, ".headline", isGreen)
+
+  await checkMistakes(page)
+  await checkPast()
 
   const pid = cluster.processes.pid("kube-apiserver") ?? Number.NaN
   process.kill(pid, "SIGSTOP")

@@ -180,7 +180,7 @@ test("in the past, a killed speaker has no records and no session", async (t) =>
       await page.reload()
     } else await go(`#/timeline?at=${new Date(deadMs).toISOString()}`)
     await page.locator(`[data-node=${node}]`).getByText("No records").waitFor()
-    t.regex(await page.locator("[data-router]").innerText(), /2 of 2 BGP sessions up/)
+    t.regex(await page.locator("[data-router]").innerText(), /2 of 2 BGP sessions up, 1 unknown/)
   }
   await go(`#/timeline?at=${new Date().toISOString()}`)
   await page.locator(`[data-node=${node}]`).getByText("No records").waitFor({ state: "detached" })

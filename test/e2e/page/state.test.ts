@@ -248,3 +248,40 @@ test("the header fits a phone", async (t) => {
   }))
   t.true(right <= 360 && height < 740 / 5, `${right} × ${height}`)
 })
+
+test("in the past, the search marks a node, the details and the header say what is now, and the events are near", async (t) => {
+  const nowMs = Date.now()
+  const many = Array.from(
+    { length: 600 },
+    (_, i) => ({ atMs: nowMs - 1_000 * (i + 1), severity: "plain", text: `event ${i}` }) as const,
+  )
+  const { page, base } = await start(t, () => ({
+    past: () => ({ events: many, count: many.length, errors: [], hasRecords: true }),
+    modelAt: (atMs) => ({ ...model, atMs, services: [{ ...last, layer2: ["worker-02"] }] }),
+  }))
+  await page.goto(`${base}#/timeline?at=${new Date(nowMs - 400_500).toISOString()}&search=svc/last`)
+  await page.locator('.node-row.selected[data-node="worker-02"]').waitFor()
+  t.regex(await page.locator("header").innerText(), /Now:/)
+  await page.getByText("event 400", { exact: true }).waitFor()
+  await page.getByRole("link", { name: "zoo/last" }).click()
+  t.regex(await page.locator(".details").innerText(), /At .*\s+192.0.2.10 on worker-02\s+Now[^]*worker-01/)
+
+  await page.goto(`${base}#/timeline?at=yesterday`)
+  await page.getByText("The time yesterday in the URL is invalid").waitFor()
+})
+
+test("an open row of the events stays with its event, and a new search starts at the top of the list", async (t) => {
+  const group = (text: string, atMs: number) =>
+    ({ id: text, atMs, severity: "plain", text, details: [`in ${text}`] }) as const
+  let shown = [group("first", 1)]
+  const { page } = await start(t, () => ({ past: () => ({ events: shown, count: 1, errors: [], hasRecords: true }) }))
+  await page.getByText("first", { exact: true }).click()
+  shown = [group("second", 2), ...shown]
+  await page.getByText("second", { exact: true }).waitFor()
+  t.deepEqual(await page.locator(".events [open] > summary").allInnerTexts(), ["first"])
+
+  await page.keyboard.press("2")
+  await page.locator(".rows").evaluate((rows) => rows.scrollTo({ top: 2_000 }))
+  await page.getByRole("searchbox").fill(".")
+  await page.waitForFunction(() => document.querySelector(".rows")?.scrollTop === 0)
+})

@@ -262,7 +262,9 @@ test("a dry run that the API server cannot decide makes the plan incomplete", as
        rules: [{apiGroups: [metallb.io], apiVersions: [v1beta1], operations: [CREATE], resources: [communities]}]}]}`,
   )
   await eventually(t, async (t) => {
-    const { code, out } = await plan("{apiVersion: metallb.io/v1beta1, kind: Community, metadata: {name: c}}")
+    const { code, out } = await plan(
+      "{apiVersion: metallb.io/v1beta1, kind: Community, metadata: {name: c, namespace: metallb-system}}",
+    )
     t.is(code, 1, out)
     t.regex(out, /down\.example\.com[^]*\nThe plan is INCOMPLETE, 1 input not checked\.\n$/)
   })

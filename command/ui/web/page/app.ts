@@ -11,7 +11,7 @@ import { emptyDraft, PlanView } from "./plan.ts"
 import { PoolsView } from "./pools.ts"
 import { ServicesView } from "./services.ts"
 import { SessionsView } from "./sessions.ts"
-import { TimelineView } from "./timeline.ts"
+import { TimelineView, usePast } from "./timeline.ts"
 import { HealthSummary, ProblemList } from "./health.ts"
 
 const views = [
@@ -32,6 +32,8 @@ export function App() {
   const { service } = place
   const view = views.find(({ id }) => id === place.view)?.id ?? "map"
   const serviceModel = model?.services.find(({ key }) => key === service)
+  const then = usePast(place, model)
+  const isPast = then.atMs !== undefined
   const explanation = useExplanation(serviceModel)
   const staleSinceMs = model?.health.staleSinceMs ?? (model && lost !== undefined ? answeredMs : undefined)
   const isStale = staleSinceMs !== undefined
@@ -58,7 +60,7 @@ export function App() {
       case "sessions":
         return html`<${SessionsView} model=${model} />`
       case "timeline":
-        return html`<${TimelineView} model=${model} place=${place} />`
+        return html`<${TimelineView} model=${model} place=${place} then=${then} />`
       case "plan":
         return html`<${PlanView} model=${model} draft=${draft} />`
     }
@@ -68,6 +70,7 @@ export function App() {
     <header>
       <h1><a class="name" href="#/map"><img src="/icon.svg" alt="" width="24" height="24" />Troupe</a></h1>
       <span class="cluster">${model?.cluster}</span>
+      ${isPast && html`<b>Now:</b>`}
       ${model && !isStale && html`<${HealthSummary} health=${model.health} />`}
       <span class=${freshness === undefined ? "live" : "live lost"} role="status">${freshness ?? (model && "live")}</span>
     </header>
@@ -81,10 +84,10 @@ export function App() {
     </nav>
     <main tabindex="0" class=${isStale ? "stale" : ""}>
       <h2 class="hidden">${views.find(({ id }) => id === view)?.name}</h2>
-      ${model && lost === undefined && html`<${ProblemList} problems=${model.health.problems.filter((problem) => view === "map" || problem.severity === "warn")} />`}
+      ${model && lost === undefined && !isPast && html`<${ProblemList} problems=${model.health.problems.filter((problem) => view === "map" || problem.severity === "warn")} />`}
       ${renderView()}
     </main>
-    ${service !== undefined && html`<${ServiceDetailsPanel} key=${service} ...${{ service, serviceModel, view, explanation, model }} staleNote=${isStale ? freshness : undefined} />`}
+    ${service !== undefined && html`<${ServiceDetailsPanel} key=${service} ...${{ service, serviceModel, view, explanation, model }} past=${then.answer} staleNote=${isStale ? freshness : undefined} />`}
   `
 }
 

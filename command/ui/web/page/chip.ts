@@ -61,7 +61,7 @@ export function AddressChips({ services, focus, protocol, owner }: AddressesProp
           </a>
         `,
       )}
-      ${shown.length > maxChips && html`<a class="more" href=${toHref({ view: "services", search: owner })}>Show all</a>`}
+      ${shown.length > maxChips && html`<a class="more" href=${toHref({ view: focus.view === "timeline" ? focus.view : "services", search: owner })}>Show all</a>`}
     </div>
   `
 }

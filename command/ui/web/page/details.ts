@@ -9,7 +9,8 @@ import { slowTimeoutMs } from "./api.ts"
 import { useRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
 import { EventItem, getEventKey } from "./events.ts"
-import { formatCount } from "./format.ts"
+import { formatCount, formatDate, formatTimeOfDay } from "./format.ts"
+import { describeHolders } from "./holders.ts"
 
 type RankedExplanation = ServiceExplanation & {
   /** The nodes that can announce the Service by layer 2, in failover order. The announcing node comes first. */
@@ -36,18 +37,29 @@ interface DetailsProps {
   readonly view: string
   readonly explanation?: RankedExplanation
   readonly model: ViewModel | undefined
+  /** The cluster at the timeline's moment, if that is in the past. */
+  readonly past?: ViewModel
   /** Says since when the data is stale, if it is. On a phone, the panel covers the header. */
   readonly staleNote: string | undefined
 }
 
 /** Shows the diagnosis, addresses, explanation and events of one Service. */
-export function ServiceDetailsPanel({ service, serviceModel, view, explanation, model, staleNote }: DetailsProps) {
+export function ServiceDetailsPanel({
+  service,
+  serviceModel,
+  view,
+  explanation,
+  model,
+  past,
+  staleNote,
+}: DetailsProps) {
   const isStale = staleNote !== undefined
   const state = JSON.stringify([serviceModel, model?.health.headline])
   return html`
     <aside class=${isStale ? "details stale" : "details"} aria-label=${`Service ${service}`}>
       <a class="close" href=${toHref({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
+      ${past && html`<${PastSummary} service=${service} past=${past} />`}
       ${isStale && html`<p class="warning">${staleNote}</p>`}
       ${model && !serviceModel && html`<p class="muted">${describeAbsence(model, service)}</p>`}
       ${serviceModel?.fault && html`<${Fault} ...${serviceModel.fault} />`}
@@ -56,6 +68,17 @@ export function ServiceDetailsPanel({ service, serviceModel, view, explanation, 
       ${explanation && html`<${ExplanationPanel} explanation=${explanation} />`}
       <${ServiceEvents} service=${service} />
     </aside>
+  `
+}
+
+function PastSummary({ service, past }: { readonly service: string; readonly past: ViewModel }) {
+  const then = past.services.find(({ key }) => key === service)
+  return html`
+    <section class="works past">
+      <h3>At ${formatDate(past.atMs)} ${formatTimeOfDay(past.atMs)}</h3>
+      <p>${then ? describeHolders(then, past) : "The records have no address of this Service."}</p>
+    </section>
+    <h3>Now</h3>
   `
 }
 

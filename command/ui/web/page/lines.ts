@@ -36,7 +36,7 @@ export function ConnectionLines({ sessions, selected, isSideways }: LinesProps) 
   const carries = ({ node, router, up }: SessionModel) =>
     up && selected?.bgp.includes(node) === true && selected.routers?.includes(router) !== false
   return html`<svg class="lines" ref=${svg} aria-hidden="true">
-    ${paths.map(([session, path]) => html`<path d=${path} class=${carries(session) ? "carries" : session.up ? "up" : "down"} />`)}
+    ${paths.map(([session, path]) => html`<path d=${path} class=${carries(session) ? "carries" : session.up ? "up" : session.unknown ? "unknown" : "down"} />`)}
   </svg>`
 }
 

@@ -51,8 +51,9 @@ export function MapView({ model, order = [], report, view, selected, highlighted
     const buttons = breakable.length > 0 && html`<${ExperimentButtons} experiments=${breakable} report=${report} />`
     const listHeld = (among: ViewModel["services"]) =>
       among.flatMap(splitService).filter(({ layer2 }) => layer2.includes(name))
+    const isRouting = view === "timeline" && focused.some(({ bgp }) => bgp.includes(name))
     return isLarge
-      ? html`<${NodeRow} key=${name} ...${props} isSelected=${listHeld(focused).length > 0}>${buttons}<//>`
+      ? html`<${NodeRow} key=${name} ...${props} view=${view} isSelected=${listHeld(focused).length > 0 || isRouting}>${buttons}<//>`
       : html`<${NodeCard} key=${name} ...${props} layer2Services=${listHeld(services)} focus=${focus}>${buttons}<//>`
   }
 

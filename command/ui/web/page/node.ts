@@ -23,7 +23,7 @@ function describeNode({ node: { speaker, problem, fault }, sessions }: NodeProps
   readonly sessionText?: string
 } {
   if (speaker === "none") return { severity: "idle", text: "No speaker" }
-  if (speaker === "no-records") return { severity: "idle", text: "No records" }
+  if (speaker === "no-records") return { severity: "idle", text: "Unknown: no records" }
   if (speaker === "silent") return { severity: "bad", text: "Unreachable" }
   if (speaker === "not-ready") return { severity: "bad", text: "Speaker not ready" }
   if (fault !== undefined) return { severity: "bad", text: fault }
@@ -56,14 +56,14 @@ export function NodeCard(props: NodeCardProps) {
 }
 
 /** Shows a node of a large cluster on one line, which links to its Services. */
-export function NodeRow(props: NodeProps & { readonly isSelected: boolean }) {
-  const { node, share, maxWeight, isStandby, isSelected, children } = props
+export function NodeRow(props: NodeProps & { readonly isSelected: boolean; readonly view: string }) {
+  const { node, share, maxWeight, isStandby, isSelected, view, children } = props
   const { severity, sessionText, text = isStandby ? "Standby" : undefined } = describeNode(props)
   const [layer2, bgp] = [share.layer2, share.bgp].map(({ count }) => count.toLocaleString("en"))
   return html`
     <a
       class=${`node-row ${severity} ${isSelected ? "selected" : isStandby ? "standby" : ""}`}
-      href=${toHref({ view: "services", search: node.name })}
+      href=${toHref({ view: view === "timeline" ? view : "services", search: node.name })}
       title=${[node.name, text, sessionText, `Addresses: ${layer2} in layer 2, ${bgp} by BGP`].filter(Boolean).join("\n")}
       data-node=${node.name}
     >

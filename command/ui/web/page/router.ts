@@ -21,21 +21,32 @@ export function RouterCard({
   services,
   focus,
 }: RouterProps) {
-  const own = sessions.filter(({ router }) => router === name)
+  const all = sessions.filter(({ router }) => router === name)
+  const own = all.filter(({ unknown }) => !unknown)
+  const rest = own.length < all.length ? `, ${all.length - own.length} unknown` : ""
   const connected = new Set(own.flatMap((session) => (session.up ? session.node : [])))
   const up = connected.size
-  const severity = sessionsUnknown || own.length === 0 ? "idle" : up === own.length ? "good" : up > 0 ? "warn" : "bad"
+  const severity =
+    sessionsUnknown || (up === own.length && (up === 0 || rest))
+      ? "idle"
+      : up === own.length
+        ? "good"
+        : up > 0
+          ? "warn"
+          : "bad"
   const routed = services
     .flatMap(splitService)
     .filter(
       ({ bgp, routers }) =>
         routers?.includes(name) !== false && bgp.some((node) => sessionsUnknown || connected.has(node)),
     )
-  const summary = sessionsUnknown ? "BGP sessions unknown" : `${up} of ${formatCount(own.length, "BGP session")} up`
+  const summary = sessionsUnknown
+    ? "BGP sessions unknown"
+    : `${up} of ${formatCount(own.length, "BGP session")} up${rest}`
   return html`
     <article class=${`card router ${severity}`} data-router=${name}>
       <h3><i class=${`mark ${severity}`}></i>${name}</h3>
-      <p class="muted session"><span class="mono">${address}</span><span>AS ${asn}</span></p>
+      <p class="muted session"><span class="mono">${address}</span>${asn && html`<span>AS ${asn}</span>`}</p>
       <p class=${`session ${severity}`}>${summary}</p>
       <${AddressChips} services=${routed} focus=${focus} protocol="BGP" owner=${name} />
     </article>

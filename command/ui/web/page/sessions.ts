@@ -79,22 +79,25 @@ interface FlapsProps {
   readonly isUp: boolean
 }
 
-/** Draws a 24-hour timeline of a BGP session's uptime and downtime. Downtime while the node was powered off is not recorded. */
+/** Draws when a BGP session was up and down in the last 24 hours. What is unknown stays blank. */
 function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
   const fromMs = nowMs - shownMs
-  const parts = changes.flatMap(({ atMs, up }, i) => {
+  const parts = changes.flatMap(({ atMs, state }, i) => {
     const begin = Math.max(fromMs, atMs)
     const end = changes[i + 1]?.atMs ?? nowMs
-    return end <= fromMs ? [] : [{ x: (begin - fromMs) / shownMs, width: (end - begin) / shownMs, up }]
+    return end <= fromMs ? [] : [{ x: (begin - fromMs) / shownMs, width: (end - begin) / shownMs, state }]
   })
-  const losses = changes.filter(({ atMs, up }) => !up && atMs >= fromMs).length
+  const losses = changes.filter(
+    ({ atMs, state }, i) => state !== "up" && changes[i - 1]?.state === "up" && atMs >= fromMs,
+  ).length
+  const unknownMs = shownMs * parts.reduce((sum, { state, width }) => sum + (state === "unknown" ? width : 0), 0)
   const summary =
-    losses === 0 ? (isUp ? "never lost" : "lost now") : `lost ${losses === 1 ? "once" : `${losses} times`}`
+    losses === 0 ? (isUp ? "never lost" : "down now") : `lost ${losses === 1 ? "once" : `${losses} times`}`
   return html`
     <svg class="flaps" viewBox="0 0 1 1" preserveAspectRatio="none" aria-hidden="true">
-      ${parts.map(({ x, width, up }) => html`<rect x=${x} y=${up ? 0.3 : 0} width=${Math.max(width, 0.006)} height=${up ? 0.4 : 1} class=${up ? "up" : "down"} />`)}
+      ${parts.map(({ x, width, state }) => html`<rect x=${x} y=${state === "up" ? 0.3 : 0} width=${Math.max(width, 0.006)} height=${state === "up" ? 0.4 : 1} class=${state} />`)}
     </svg>
-    <small>${summary}</small>
+    <small>${summary}${unknownMs >= 1_000 && `, unknown for ${formatElapsed(unknownMs)}`}</small>
   `
 }
 

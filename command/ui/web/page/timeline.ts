@@ -1,12 +1,15 @@
 import { html } from "htm/preact"
+import { useLayoutEffect, useRef } from "preact/hooks"
 import { formatElapsed } from "../../../../common/elapsed.ts"
-import type { TimelineEvent, Timeline, ViewModel } from "../../model/view-model.ts"
+import type { ServiceModel, TimelineEvent, Timeline, ViewModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
 import { MapView } from "./map.ts"
-import { formatTimeOfDay, formatDate } from "./format.ts"
-import { goTo, type Route } from "./route.ts"
-import { EventItem } from "./events.ts"
+import { formatCount, formatTimeOfDay, formatDate } from "./format.ts"
+import { goTo, type Route, toHref } from "./route.ts"
+import { EventItem, getEventKey } from "./events.ts"
+import { describeHolders } from "./holders.ts"
+import { selectServices } from "./search.ts"
 
 const spans = [
   { name: "15 min", ms: 900_000 },
@@ -15,20 +18,42 @@ const spans = [
   { name: "7 d", ms: 604_800_000 },
 ] as const
 
+/** The timeline's moment, and the cluster at that moment. */
+export interface Past {
+  /** Absent while the present is shown. */
+  readonly atMs?: number | undefined
+  readonly answer?: ViewModel
+  readonly failure?: string
+}
+
+const steady = { everyMs: 2_000, isSteady: true }
+
+export function usePast(place: Route, model: ViewModel | undefined): Past {
+  const wantedMs = place.view === "timeline" ? Date.parse(place.at ?? "") : Number.NaN
+  const atMs = wantedMs <= Math.max(model?.atMs ?? 0, Date.now()) ? wantedMs : undefined
+  return { atMs, ...useRequest<ViewModel>(atMs === undefined ? undefined : `model-at?ms=${atMs}`, steady) }
+}
+
 /** Shows the timeline of past events, and the cluster map as it was at the selected time. */
-export function TimelineView({ model, place }: { readonly model: ViewModel; readonly place: Route }) {
+export function TimelineView({
+  model,
+  place,
+  then,
+}: {
+  readonly model: ViewModel
+  readonly place: Route
+  readonly then: Past
+}) {
   const { search: subject = "", service: selected } = place
   const nowMs = Math.max(model.atMs, Date.now())
-  const wantedMs = Date.parse(place.at ?? "")
-  const atMs = wantedMs <= nowMs ? wantedMs : undefined
+  const { atMs } = then
   const span =
     spans.find(({ name }) => name === place.span) ?? spans.find(({ ms }) => ms >= nowMs - (atMs ?? nowMs)) ?? spans[3]
   const setAtMs: SliderProps["setAtMs"] = (ms, how) =>
     goTo({ ...place, at: ms === undefined ? "" : new Date(ms).toISOString(), span: span.name }, how)
 
-  const steady = { everyMs: 2_000, isSteady: true }
-  const { answer: past, failure } = useRequest<Timeline>(`past?subject=${encodeURIComponent(subject.trim())}`, steady)
-  const then = useRequest<ViewModel>(atMs === undefined ? undefined : `model-at?ms=${atMs}`, steady)
+  const query = new URLSearchParams({ subject: subject.trim(), ms: String(atMs ?? "") })
+  const { answer: past, failure } = useRequest<Timeline>(`past?${query}`, steady)
 
   function renderMap() {
     const shown = atMs === undefined ? model : then.answer
@@ -36,7 +61,11 @@ export function TimelineView({ model, place }: { readonly model: ViewModel; read
     const speakers = shown.nodes.filter(({ speaker }) => speaker !== "none")
     if (atMs !== undefined && speakers.every(({ speaker }) => speaker === "no-records"))
       return html`<p class="empty">No records. The speakers' histories begin later, or cannot be read.</p>`
-    return html`<${MapView} model=${shown} selected=${selected} view="timeline" />`
+    const found = subject.trim() === "" ? [] : selectServices(shown.services, subject, "", shown.pools)
+    return html`
+      <${Holders} services=${found} model=${shown} />
+      <${MapView} model=${shown} selected=${selected} highlighted=${new Set(found.map(({ key }) => key))} view="timeline" />
+    `
   }
 
   return html`
@@ -53,6 +82,7 @@ export function TimelineView({ model, place }: { readonly model: ViewModel; read
           html`<button type="button" aria-pressed=${name === span.name} onClick=${() => goTo({ ...place, span: name })}>${name}</button>`,
       )}
     </form>
+    ${place.at && atMs === undefined && html`<p class="warning">The time ${place.at} in the URL is invalid or in the future, so this is now.</p>`}
     ${failure && html`<p class="warning">${failure}</p>`}
     ${past && past.errors.length > 0 && html`<${HistoryErrors} errors=${past.errors} />`}
     <${Slider} events=${past?.events ?? []} ...${{ fromMs: nowMs - span.ms, nowMs, atMs, setAtMs }} />
@@ -62,6 +92,24 @@ export function TimelineView({ model, place }: { readonly model: ViewModel; read
       </section>
       ${past && html`<${EventList} past=${past} atMs=${atMs} setAtMs=${setAtMs} />`}
     </div>
+  `
+}
+
+const maxHolders = 3
+
+/** Says where the addresses of the Services that the search finds were announced. */
+function Holders({ services, model }: { readonly services: readonly ServiceModel[]; readonly model: ViewModel }) {
+  if (services.length === 0) return null
+  return html`
+    <ul class="holders">
+      ${services
+        .slice(0, maxHolders)
+        .map(
+          (service) =>
+            html`<li><a href=${toHref({ view: "timeline", service: service.key })}>${service.key}</a>: ${describeHolders(service, model)}</li>`,
+        )}
+      ${services.length > maxHolders && html`<li class="muted">and ${formatCount(services.length - maxHolders, "more Service")}</li>`}
+    </ul>
   `
 }
 
@@ -137,20 +185,34 @@ interface EventListProps {
   readonly setAtMs: (atMs: number) => void
 }
 
+const maxListed = 200
+
+/** Lists the events around the moment, and scrolls to it. */
 function EventList({ past: { events, count }, atMs, setAtMs }: EventListProps) {
+  const later = events.filter((event) => event.atMs > (atMs ?? Infinity)).length
+  const first = Math.max(0, Math.min(later - maxListed / 2, events.length - maxListed))
+  const box = useRef<HTMLElement>(null)
+  const current = events[later] && getEventKey(events[later])
+  useLayoutEffect(() => {
+    const [list, item] = [box.current, box.current?.querySelector("li:not(.muted)")]
+    if (!list || !item || atMs === undefined) return
+    const offset = item.getBoundingClientRect().top - list.getBoundingClientRect().top
+    if (offset < 0 || offset > list.clientHeight - 40) list.scrollTop += offset - list.clientHeight / 2
+  }, [atMs, current])
+
   return html`
-    <section class="card events" aria-label="Events">
+    <section class="card events" aria-label="Events" ref=${box}>
       <h3>Events</h3>
       ${events.length === 0 && html`<p class="muted">No events.</p>`}
       <ol>
         ${events
-          .slice(0, 200)
+          .slice(first, first + maxListed)
           .map(
             (event) =>
-              html`<${EventItem} event=${event} view="timeline" onSelect=${setAtMs} isDimmed=${event.atMs > (atMs ?? event.atMs)} />`,
+              html`<${EventItem} key=${getEventKey(event)} event=${event} view="timeline" onSelect=${setAtMs} isDimmed=${event.atMs > (atMs ?? event.atMs)} />`,
           )}
       </ol>
-      ${count > 200 && html`<p class="muted">The newest 200 of ${count.toLocaleString("en")}.</p>`}
+      ${count > maxListed && html`<p class="muted">${atMs === undefined ? `The newest ${maxListed}` : `The ${maxListed} around this moment,`} of ${count.toLocaleString("en")}.</p>`}
     </section>
   `
 }

@@ -3,7 +3,7 @@ import http from "node:http"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import type { History } from "../../../../actors/history/messages.ts"
-import { assessCoverage } from "../../../../command/admin/history.ts"
+import { listCoverage } from "../../../../command/admin/history.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
 
@@ -51,6 +51,28 @@ test("each speaker must cover the time by this machine's clock, and no controlle
   const ahead = respond(createHistory("ahead", nowMs + 5 * hourMs, 2 * hourMs))
   const young = respond(createHistory("young", nowMs - 5 * hourMs, hourMs / 2))
   const controller = respond({ ...createHistory("controller", nowMs, 9 * hourMs), component: "controller" })
-  t.deepEqual(assessCoverage([ahead, young, controller], nowMs - hourMs), { late: ["young"], isAnyKnown: true })
-  t.deepEqual(assessCoverage([controller], nowMs - hourMs), { late: [], isAnyKnown: false })
+  t.deepEqual(listCoverage([ahead, young, controller]), [
+    { name: "ahead", fromMs: nowMs - 2 * hourMs },
+    { name: "young", fromMs: nowMs - hourMs / 2 },
+  ])
+})
+
+test("history --at does not take a night without records for a quiet one, also for a single Service", async (t) => {
+  const nowMs = Date.now()
+  const web = { service: "default/web", ips: ["192.0.2.200"], protocol: "layer2" } as const
+  const entries = [
+    { atMs: nowMs - 12 * hourMs, type: "announcement-started", ...web },
+    { atMs: nowMs - hourMs, type: "started", version: "1" },
+  ] as const
+  const socket = path.join(temporaryDirectory(), "speaker.sock")
+  const server = http.createServer(({ url }, response) => {
+    const history = createHistory("node-1", Date.now(), 13 * hourMs)
+    response.end(JSON.stringify({ ...history, entries: url?.includes("subject") ? entries.slice(0, 1) : entries }))
+  })
+  t.teardown(() => server.close().closeAllConnections())
+  await once(server.listen(socket), "listening")
+  const time = new Date(nowMs - 6 * hourMs).toISOString()
+  const { code, out } = await troupe(["history", "web", "--socket", socket, "--at", time]).ended
+  t.is(code, 1)
+  t.regex(out, /It is not known what was announced at .*break off/)
 })

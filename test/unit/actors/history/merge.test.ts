@@ -2,6 +2,7 @@ import test from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { type FetchedHistory, mergeHistories } from "../../../../actors/history/merge.ts"
 import { reconstructState } from "../../../../actors/history/historical-state.ts"
+import { reconstructMoment } from "../../../../actors/history/moment.ts"
 import { listMoves } from "../../../../actors/history/moves.ts"
 import { markStandIns } from "../../../../actors/history/stand-ins.ts"
 
@@ -92,10 +93,11 @@ test("a speaker's start ends its earlier announcements", (t) => {
   }
   const session: HistoryEntry = { atMs: 1100, type: "session-up", peer: "router", address: "192.0.2.254" }
   const merged = mergeHistories([fetched("alpha", [bgp, session, { atMs: 3000, type: "started", version: "1" }])])
-  t.deepEqual(reconstructState(merged, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
-  t.deepEqual(reconstructState(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
-  t.deepEqual(reconstructState(merged, 3000).addresses.get("192.0.2.1")?.bgp, [])
-  t.deepEqual(reconstructState(merged, 3000).sessions, [])
+  const [before, after] = [1100, 3000].map((atMs) => reconstructMoment(merged, [{ name: "alpha", fromMs: 0 }], atMs))
+  t.deepEqual(before?.addresses.get("192.0.2.1")?.bgp, ["alpha"])
+  t.like(before?.sessions, [{ node: "alpha", peer: "router", state: "up" }])
+  t.deepEqual(after?.addresses.get("192.0.2.1")?.bgp, [])
+  t.like(after?.sessions, [{ state: "down" }])
 })
 
 test("an address stays on a node through its speaker's restart, for which another one stands in", (t) => {

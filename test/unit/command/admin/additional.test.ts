@@ -1,6 +1,6 @@
 // What the commands say about a Service with additional addresses.
 import test from "ava"
-import { reconstructState } from "../../../../actors/history/historical-state.ts"
+import { reconstructMoment } from "../../../../actors/history/moment.ts"
 import { buildDiagnosisIndex } from "../../../../command/admin/diagnose/diagnosis-index.ts"
 import { findServiceFaults } from "../../../../command/admin/health/services.ts"
 import { parseClusterObjects } from "../../../../command/admin/manifests/parse-objects.ts"
@@ -113,6 +113,6 @@ test("the past has no address that the Service had retired", (t) => {
         atMs,
       }) as const,
   )
-  const listUsers = (atMs: number) => reconstructState(entries, atMs).addresses.get("10.0.0.1")?.services
+  const listUsers = (atMs: number) => reconstructMoment(entries, [], atMs).addresses.get("10.0.0.1")?.services
   t.deepEqual([listUsers(0), listUsers(1)], [["default/web"], []])
 })

@@ -2,10 +2,10 @@ import test from "ava"
 import { resourceListings } from "../../../../command/cli/commands/get-tables.ts"
 import { buildViewModel } from "../../../../command/ui/model/build-view-model.ts"
 import type { JsonObject } from "../../../../common/json.ts"
-import { installNamespace, options, pool, service, set } from "../../../support/cli/small-cluster.ts"
+import { installNamespace, options, pool, resource, service, set } from "../../../support/cli/small-cluster.ts"
 
 const build = (...objects: readonly JsonObject[]) =>
-  buildViewModel(set(...objects), {
+  buildViewModel(set(resource("L2Advertisement", "all"), ...objects), {
     cluster: "",
     ...options,
     atMs: 0,
