@@ -14,7 +14,7 @@ export interface Moment {
   readonly sessions: readonly PastSession[]
 }
 
-export interface PastAddress {
+interface PastAddress {
   readonly services: readonly ServiceKey[]
   /** The node that answered ARP or NDP. If its state is unknown, it is only the last one known. */
   readonly layer2?: string
