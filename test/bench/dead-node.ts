@@ -58,7 +58,7 @@ async function measure({ cluster, ip }: Site, { deadNodes, node, loses }: Case) 
 async function measureAll(clusters: readonly DevCluster[], deadNodes: string): Promise<void> {
   const sites = await Promise.all(
     clusters.map(async (cluster) => {
-      await installTroupe(cluster, "--set", `controller.deadNodes=${deadNodes}`)
+      await installTroupe(cluster, "--set", `controller.deadNodes=${deadNodes},speaker.avoidDeadNodes=false`)
       return { cluster, ip: await addWeb(cluster) }
     }),
   )
