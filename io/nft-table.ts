@@ -30,7 +30,8 @@ export const interfaceNameBytes = 16
 export const hostOrderNote = Uint8Array.of(0, 4, ...toHostOrder(1))
 /** Each write replaces the one element of this set, so a saved copy of the table has another. */
 export const serialSet = { 4: keyTypes.mark, 5: 4, 13: hostOrderNote }
-const elementsPerMessage = 500
+/** So few that they are encoded before the garbage collector moves them to the old heap. */
+export const elementsPerMessage = 32
 
 export const describeTable = ({ name, family }: TableId): string =>
   `the nftables table ${family === "ipv4" ? "ip" : "ip6"} ${name}`

@@ -20,7 +20,6 @@ import {
   concatenate,
   describeTable,
   encode,
-  encodeElements,
   encodeRemoval,
   hostOrderNote,
   interfaceNameBytes,
@@ -62,18 +61,19 @@ export function createPassTableApi(
   let serial: Uint8Array | undefined
 
   function write(first: readonly Uint8Array[], link: PassLink, entries: ReadonlyMap<string, PassEntry | undefined>) {
-    const changes = new ElementChanges()
+    const changes = new ElementChanges(id)
     changes.compareLinks(writtenLink, link)
     for (const [address, entry] of entries) {
       changes.compareEntries(address, written.get(address), entry)
       setOrDelete(written, address, entry)
     }
-    if (serial !== undefined) changes.deleted.set("serial", [{ 1: { 1: serial } }])
+    if (serial !== undefined) changes.deleted.push("serial", { 1: { 1: serial } })
     writtenLink = link
     serial = randomBytes(4)
     const name = Buffer.concat([Buffer.from(link.interfaceName)], interfaceNameBytes)
-    changes.added.set("serial", [{ 1: { 1: serial } }]).set("lease", [{ 1: { 1: name } }])
-    return commitBatch([...first, ...encodeChanges(id, changes)], `cannot write ${title}`)
+    changes.added.push("serial", { 1: { 1: serial } })
+    changes.added.push("lease", { 1: { 1: name } })
+    return commitBatch([...first, ...changes.deleted.finish(), ...changes.added.finish()], `cannot write ${title}`)
   }
 
   return {
@@ -137,11 +137,6 @@ function defineSets(family: TableId["family"]): Record<string, Attributes> {
     flooded: { ...address, ...filledByRules(floodMs) },
   }
 }
-
-const encodeChanges = (id: TableId, { deleted, added }: ElementChanges): readonly Uint8Array[] => [
-  ...[...deleted].flatMap(([set, elements]) => encodeElements(id, nftType.deleteElements, set, elements)),
-  ...[...added].flatMap(([set, elements]) => encodeElements(id, nftType.newElements, set, elements)),
-]
 
 function readHops(id: TableId): ReturnType<PassTableApi["readHops"]> {
   const lease = readElements(id, "lease")
