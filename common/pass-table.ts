@@ -68,7 +68,9 @@ export interface PassTableApi {
    * Calls `visit` for each TCP connection that this node has seen in both directions, and forgets those for which it returns true.
    * Fails if conntrack has over 500,000 entries.
    */
-  scanConnections(visit: (source: string, destination: string, state: TrackedState) => boolean): NetworkResult<void>
+  scanConnections(
+    visit: (source: string, destination: string, state: TrackedState, isTranslated: boolean) => boolean,
+  ): NetworkResult<void>
 }
 
 /** Returns access to a table. That of the interface with the node's InternalIP has no `interfaceName`. */

@@ -67,8 +67,8 @@ function sendAll(fd: number, messages: readonly Uint8Array[]): SyscallResult<voi
 const paths = {
   tcpState: [entryFields.protocol, 1, 1],
   status: [entryFields.status],
-  ipv4: { source: [1, 1, 1], destination: [1, 1, 2] },
-  ipv6: { source: [1, 1, 3], destination: [1, 1, 4] },
+  ipv4: { source: [1, 1, 1], destination: [1, 1, 2], replySource: [2, 1, 1] },
+  ipv6: { source: [1, 1, 3], destination: [1, 1, 4], replySource: [2, 1, 3] },
 } as const
 /** By the numbers of linux/netfilter/nf_conntrack_tcp.h. */
 const tcpStates: Readonly<Record<number, TrackedState>> = {
@@ -90,13 +90,15 @@ export function scanConnections(
   visit: Parameters<PassTableApi["scanConnections"]>[0],
 ): SyscallResult<void> {
   let entries = 0
-  const scanned = visitEntries(family, {}, (entry) => {
+  const filters = { [entryFields.status]: assuredFlag, [entryFields.statusMask]: assuredFlag }
+  const scanned = visitEntries(family, filters, (entry) => {
     if (++entries > maxEntries) return "stop"
     const read = (path: readonly number[]) => readNestedAttribute(entry, ...path) ?? new Uint8Array(4)
     const state = tcpStates[read(paths.tcpState)[0] ?? 0]
     if (state === undefined || ((read(paths.status)[3] ?? 0) & assuredFlag) === 0) return "keep"
-    const { source, destination } = paths[family]
-    return visit(formatAddress(read(source)), formatAddress(read(destination)), state) ? "delete" : "keep"
+    const { source, destination, replySource } = paths[family]
+    const isTranslated = Buffer.compare(read(destination), read(replySource)) !== 0
+    return visit(formatAddress(read(source)), formatAddress(read(destination)), state, isTranslated) ? "delete" : "keep"
   })
   return entries > maxEntries ? err({ code: "E2BIG", message: `conntrack has over ${maxEntries} entries` }) : scanned
 }

@@ -51,9 +51,9 @@ function createSite(count: number, left: readonly string[] = []) {
     passed: 0,
     scans: 0,
   }
-  const conntrack = new Set<readonly [source: string, destination: string, state: TrackedState]>([
-    ["198.51.100.2", web, "established"],
-  ])
+  const conntrack = new Set<
+    readonly [source: string, destination: string, state: TrackedState, isTranslated?: boolean]
+  >([["198.51.100.2", web, "established"]])
   function open(family: string, name?: string): PassTableApi {
     const table: Table = { link: undefined, entries: new Map(), answeredMs: new Map() }
     const update: PassTableApi["update"] = (link, changes) => {
@@ -72,7 +72,8 @@ function createSite(count: number, left: readonly string[] = []) {
       remove: () => ok(void byName.delete(name)),
       scanConnections(visit) {
         kernel.scans++
-        for (const entry of conntrack) if (visit(...entry)) conntrack.delete(entry)
+        for (const entry of conntrack)
+          if (visit(entry[0], entry[1], entry[2], entry[3] ?? true)) conntrack.delete(entry)
         return ok(undefined)
       },
     }
@@ -409,12 +410,13 @@ test("beside a data plane that can bypass netfilter, a client's connection must 
   site.change(web, { approaches: [{ neighbor: web }] })
   function findProblem(device: string, isKubeProxyUp = true, provenPlanes?: number) {
     site.setNodes({ n2: { provenPlanes } }, [toLink("eth0", 2, "192.0.2.1"), toLink(device, 3)])
-    site.run(10_000)
+    site.run(65_000)
     return site.tables.listStatuses(isKubeProxyUp)[0]?.problem
   }
   const unproven = (device: string) => ({ rule: "bypassed", device, unproven: true })
   site.conntrack.clear()
-  site.conntrack.add(["10.244.1.2", web, "established"])
+  // Neither is a proof: one comes from a Pod, and the other ends on the node itself.
+  site.conntrack.add(["10.244.1.2", web, "established"]).add(["198.51.100.9", web, "established", false])
   site.run(proofMs)
   t.is(findProblem("flannel.1"), undefined)
   for (const device of ["cilium_host", "cali0123456789a", "ovs-system"])
