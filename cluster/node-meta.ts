@@ -15,12 +15,27 @@ const types = {
   replaced: 8,
   keptPools: 9,
   provenPlanes: 10,
+  faults: 11,
+  unanswered: 12,
 } as const
+/** Why a node cannot serve some addresses. The index is the code on the wire. */
+export const faultCauses = ["unanswered", "not-forwarding", "no-kube-proxy", "no-link-local"] as const
+export type FaultCause = (typeof faultCauses)[number]
+/** The most faults, and the most unanswered addresses, that a node publishes. */
+export const maxFaults = 12
+const newFaultBit = 0x100
 /** The index of a reason is its code on the wire, so add new ones at the end. */
 const lastResortReasons = ["not-ready", "warming-up", "hold-down"] as const
 /** Why a speaker reports its own node as last resort (`decisions/announcement/last-resort.ts`). */
 export type ReportedLastResort = (typeof lastResortReasons)[number]
-const flags = { drained: 1, isLivenessOff: 2, isRestarting: 4, isStarting: 8, lacksKeptPool: 16 } as const
+const flags = {
+  drained: 1,
+  isLivenessOff: 2,
+  isRestarting: 4,
+  isStarting: 8,
+  lacksKeptPool: 16,
+  isProxyUp: 32,
+} as const
 const flagNames = Object.keys(flags) as (keyof typeof flags)[]
 /** Each section of the gossip metadata starts with a type byte and a two-byte big-endian length. */
 const headBytes = 3
@@ -54,6 +69,12 @@ function encodeMetaSections(sections: Sections, budgetBytes: number): readonly n
   if (sections.provenPlanes !== undefined) add(types.provenPlanes, encodeTags([sections.provenPlanes]))
   if (replaced !== undefined) add(types.replaced, encodeTags(replaced.slice(0, maxTags)))
   if (keptPools !== undefined) add(types.keptPools, encodeTags(keptPools.slice(0, maxTags)))
+  const faults = sections.faults
+    ?.slice(0, maxFaults)
+    .map(({ cause, scope, isNew }) => [faultCauses.indexOf(cause) | (isNew ? newFaultBit : 0), scope])
+  if (faults !== undefined) add(types.faults, encodeTags(faults.flat()))
+  const unanswered = sections.unanswered?.slice(0, maxFaults).map(({ node, scope }) => [node, scope])
+  if (unanswered !== undefined) add(types.unanswered, encodeTags(unanswered.flat()))
 
   if (subnets !== undefined) add(types.subnets, encodeSubnets(subnets, budgetBytes - bytes.length - headBytes))
   const encoded = encodeAddresses(addresses ?? [], budgetBytes - bytes.length - headBytes)
@@ -103,6 +124,16 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
       sections = { ...sections, passGroup: decodeTags(content)[0] ?? noPassGroup }
     } else if (bytes[at] === types.provenPlanes) {
       sections = { ...sections, provenPlanes: decodeTags(content)[0] ?? 0 }
+    } else if (bytes[at] === types.faults) {
+      // As with the last resort, a newer speaker's cause must still count.
+      const faults = decodePairs(content).map(([code, scope]) => ({
+        cause: faultCauses[code & 255] ?? "unanswered",
+        scope,
+        ...((code & newFaultBit) !== 0 && { isNew: true as const }),
+      }))
+      sections = { ...sections, faults }
+    } else if (bytes[at] === types.unanswered) {
+      sections = { ...sections, unanswered: decodePairs(content).map(([node, scope]) => ({ node, scope })) }
     } else if (bytes[at] === types.replaced) {
       sections = { ...sections, replaced: decodeTags(content) }
     } else if (bytes[at] === types.keptPools) {
@@ -133,6 +164,11 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
 const encodeTags = (tags: readonly number[]): number[] => tags.flatMap((tag) => [tag >> 8, tag & 255])
 const decodeTags = (bytes: Uint8Array): number[] =>
   Array.from({ length: bytes.length >> 1 }, (_, i) => ((bytes[2 * i] ?? 0) << 8) | (bytes[2 * i + 1] ?? 0))
+
+function decodePairs(bytes: Uint8Array): (readonly [number, number])[] {
+  const tags = decodeTags(bytes)
+  return Array.from({ length: tags.length >> 1 }, (_, i) => [tags[2 * i] ?? 0, tags[2 * i + 1] ?? 0])
+}
 
 /** Encodes each address as its length and its bytes, as far as they fit. */
 function encodeAddresses(addresses: readonly Ip[], budgetBytes: number): readonly number[] {
@@ -234,6 +270,20 @@ export interface NodeMeta {
   readonly keptPools?: readonly number[]
   /** True if another speaker keeps a pool that this one has in no L2Advertisement. */
   readonly lacksKeptPool?: true
+  /** What keeps the node from serving some addresses. Absent for a speaker before 0.2.0, whose elections ignore faults. */
+  readonly faults?: readonly NodeFault[]
+  /** The addresses of other nodes for which this one gets no reply. `node` is from `hashInterfaceName`. */
+  readonly unanswered?: readonly { readonly node: number; readonly scope: number }[]
+  /** True while kube-proxy passes its health check. */
+  readonly isProxyUp?: true
+}
+
+export interface NodeFault {
+  readonly cause: FaultCause
+  /** The addresses that it concerns (`decisions/announcement/faults.ts`). */
+  readonly scope: number
+  /** It does not count yet, but the node is no longer known to be free of it. */
+  readonly isNew?: true
 }
 
 export const noPassGroup = 0

@@ -1,4 +1,4 @@
-import { maxDetectionMs, minDetectionMs } from "../cluster/liveness/settings.ts"
+import { defaultDetectionMs, maxDetectionMs, minDetectionMs } from "../cluster/liveness/settings.ts"
 import type { LivenessSettings } from "../cluster/liveness/state.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
@@ -27,7 +27,7 @@ export function readLivenessSettings(flags: SpeakerFlags): LivenessSettings {
  * @throws {UserError} if it is invalid.
  */
 function parseDetectionTime(text: string): number {
-  const ms = parseDurationMs(text) ?? 0
+  const ms = text === "" ? defaultDetectionMs : (parseDurationMs(text) ?? 0)
   if (ms >= minDetectionMs && ms <= maxDetectionMs) return Math.round(ms)
   throw new UserError(`--detection-time must be a duration from 100ms to 1m, such as 1.5s, got ${JSON.stringify(text)}`)
 }

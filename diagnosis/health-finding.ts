@@ -10,6 +10,7 @@ type FindingKind =
   | "node-down"
   | "kube-proxy-down"
   | "forwarding-off"
+  | "node-fault"
   | "no-net-raw"
   | "api-unreachable"
   | "gossip-cut"

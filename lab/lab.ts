@@ -205,6 +205,8 @@ function getSpeakerArguments(layout: LabLayout, host: Host, flags: readonly stri
     "--boot-window-seconds=0",
     // Signals stand in for the deletion of the Pod.
     "--assume-restart",
+    // It would otherwise depend on whether this machine is a virtual one.
+    "--detection-time=1.5s",
     ...flags,
     ...getCommonArguments(layout, host.name),
   ]

@@ -2,10 +2,13 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { hashInterfaceName, type NodeMeta, type ReportedLastResort } from "../../cluster/node-meta.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { type FaultReport, selectFaults } from "../../decisions/announcement/faults.ts"
+import type { Member } from "../../cluster/messages.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import type { NodeHealth } from "../node-health/messages.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
-import type { KnownMembers } from "./members.ts"
+import { isLiveMember, type KnownMembers } from "./members.ts"
+import type { OwnFaults } from "./own-faults.ts"
 import { isReplaced } from "./replaced.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -15,9 +18,10 @@ interface LastResortInput {
   readonly layer2: Layer2TableState
   readonly health: NodeHealth | undefined
   readonly isHeldDown: boolean
+  readonly own: Pick<OwnFaults, "faults">
 }
 
-type LastResortView = Pick<ClusterView, "lastResort" | "lastResortTaints" | "missingInterfaces">
+type LastResortView = Pick<ClusterView, "lastResort" | "lastResortTaints" | "missingInterfaces" | "faults">
 
 /** Returns why this node reports itself as the last resort. */
 export function findOwnLastResort({ health, isHeldDown }: LastResortInput): ReportedLastResort | undefined {
@@ -48,7 +52,17 @@ export function collectLastResort(state: LastResortInput, snapshot: ConfigSnapsh
     ),
     lastResortTaints: config.lastResortTaints,
     missingInterfaces: collect((meta) => meta.missingInterfaces),
+    faults: collectFaults(state, others),
   })
+}
+
+function collectFaults({ config, health, own }: LastResortInput, others: readonly Member[]): ClusterView["faults"] {
+  if (own.faults.length === 0 && !others.some(({ nodeMeta }) => nodeMeta?.faults?.length)) return undefined
+  const reports = new Map<string, FaultReport>(
+    others.map((member) => [member.name, { ...member.nodeMeta, isLive: isLiveMember(member) }]),
+  )
+  const isProxyUp = health?.isProxyAnswering || undefined
+  return selectFaults(reports.set(config.nodeName, omitUndefined({ faults: own.faults, isProxyUp, isLive: true })))
 }
 
 const isAbsent = (name: string, { interfaces, masters, foreign }: Layer2Report): boolean =>

@@ -6,6 +6,8 @@ import { selectDownLinks } from "../../decisions/announcement/down-links.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import { buildKeeperMeta } from "./keepers.ts"
 import type { KnownMembers } from "./members.ts"
+import type { NodeHealth } from "../node-health/messages.ts"
+import type { OwnFaults } from "./own-faults.ts"
 import { listReplaced } from "./replaced.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -18,6 +20,8 @@ interface MetaInput {
   readonly configuration: { readonly snapshot: ConfigSnapshot | undefined }
   readonly passGroup: number
   readonly provenPlanes?: number | undefined
+  readonly own: Pick<OwnFaults, "faults" | "unanswered">
+  readonly health: NodeHealth | undefined
 }
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
@@ -41,6 +45,9 @@ export function buildOwnNodeMeta(state: MetaInput): NodeMeta | undefined {
     isLivenessOff: !config.livenessConfig.liveness || undefined,
     passGroup,
     provenPlanes: state.provenPlanes,
+    faults: state.own.faults,
+    unanswered: state.own.unanswered,
+    isProxyUp: state.health?.isProxyAnswering || undefined,
     isStarting: members.membership.speakers === "unknown" || undefined,
     replaced: listReplaced(layer2Status, config.nodeName, members.byName),
     ...buildKeeperMeta(configuration.snapshot, members.byName),

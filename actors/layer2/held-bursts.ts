@@ -15,7 +15,7 @@ export interface GossipCard {
   readonly mac: string
   /** Its subnets when it last had the gossip address. */
   readonly subnets: readonly Prefix[]
-  /** Set once the card has stopped answering: the monotonic time until which it still counts. */
+  /** Set once the card has stopped answering or receiving: the monotonic time until which it still counts. */
   readonly expiresMs?: number
 }
 
@@ -25,6 +25,7 @@ interface NodeView {
   readonly livenessConfig: LivenessConfig | undefined
   readonly links: readonly NetworkInterface[]
   readonly answering: ReadonlyMap<string, { readonly link: NetworkInterface }>
+  readonly monitoredNodes: ReadonlyMap<string, { readonly isDeaf?: true }>
   readonly table: { readonly entries: ReadonlyMap<Ip, Layer2Address> }
 }
 
@@ -33,7 +34,7 @@ const takeoverMs = 3000
 
 /** Returns the gossip card after a change of the links or the gossip address. Returns undefined once it no longer counts as up. */
 export function findGossipCard(
-  { gossipCard: before, livenessConfig, links, answering }: NodeView,
+  { gossipCard: before, livenessConfig, links, answering, monitoredNodes }: NodeView,
   nowMs: number,
 ): GossipCard | undefined {
   const owner = links.find(({ addresses }) =>
@@ -41,7 +42,7 @@ export function findGossipCard(
   )
   // A network manager may remove the address for a moment, and the card works on.
   const name = owner?.name ?? before?.name
-  const link = name === undefined ? undefined : answering.get(name)?.link
+  const link = name === undefined || monitoredNodes.get(name)?.isDeaf ? undefined : answering.get(name)?.link
   const subnets = owner === undefined ? (before?.subnets ?? []) : getLinkPrefixes(owner)
   if (link !== undefined) return { name: link.name, mac: formatMac(link.mac), subnets }
 

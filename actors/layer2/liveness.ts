@@ -255,12 +255,14 @@ class LivenessState implements SegmentEnvironment {
     return this.#sockets?.resolve(ip, mac) === true ? "sent" : "failed"
   }
 
-  testLink(peer: Ip | undefined): void {
+  testLink(peer: Ip | undefined): boolean {
     // The other speakers are silent, so their nodes are the least likely to answer.
     const isSpeaker = (mac: string) => this.#current?.desired.members.some(({ macs }) => macs.includes(mac))
     const hosts = this.#config.activity.neighbors.flatMap(({ ip, mac }) => (isSpeaker(mac) ? [] : [ip]))
-    const targets = [this.#findGateway(), ...hosts.slice(0, 2), peer]
-    for (const ip of new Set(targets)) if (ip !== undefined) this.resolve(ip, undefined)
+    const others = [this.#findGateway(), ...hosts.slice(0, 2)].filter((ip) => ip !== undefined)
+    for (const ip of new Set([...others, peer])) if (ip !== undefined) this.resolve(ip, undefined)
+    // A node can be the gateway of the others.
+    return others.some((ip) => this.#current?.desired.members.every(({ address }) => address !== ip))
   }
 
   /** Returns the next hop of this interface's shortest IPv4 route, or that of its IPv6 default route. */

@@ -65,10 +65,10 @@ export class SharedLayer2Resources {
   }
 
   /** Updates `gossipLink` from all of the node's interfaces, including those that do not answer ARP or NDP. */
-  trackGossipLink(address: string, links: readonly NetworkInterface[]): void {
+  trackGossipLink(address: string, links: readonly NetworkInterface[], isStalled = false): void {
     const owners = links.filter(({ addresses }) => addresses.some((each) => each.address === address))
     // An address that disappears counts as down, because a network manager removes it from a link without a carrier.
-    const isUp = owners.some(({ up }) => up)
+    const isUp = !isStalled && owners.some(({ up }) => up)
     const mac = owners[0] === undefined ? this.gossipLink?.mac : formatMac(owners[0].mac)
     if (mac === undefined) return
 

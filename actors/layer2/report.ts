@@ -27,7 +27,7 @@ export function listAnsweringMacs(interfacesByName: ReadonlyMap<string, ActiveIn
 /** The fields of the layer 2 thread's status report that describe this node's network interfaces. */
 type NetworkInterfacesSummary = Pick<
   Layer2Report,
-  "interfaces" | "masters" | "foreign" | "macs" | "subnets" | "addresses" | "down"
+  "interfaces" | "masters" | "foreign" | "macs" | "subnets" | "addresses" | "down" | "withoutNdp"
 >
 
 /** Returns the names, MACs and subnets of this node's network interfaces, for use in layer 2 elections. */
@@ -38,6 +38,7 @@ export const summarizeLinks = (state: Layer2State): NetworkInterfacesSummary =>
     foreign: listForeignLinks(state),
     macs: state.macs,
     down: describeDownLinks(state),
+    withoutNdp: listWithoutNdp(state),
     subnets: collectSubnets(state.answering.values().map(({ link }) => link)),
     addresses: selectLinkAddresses(Array.from(state.answering.values(), ({ link }) => link)),
   })
@@ -47,13 +48,19 @@ function listForeignLinks({ links }: Layer2State): Layer2Report["foreign"] {
   return names.length > 0 ? names : undefined
 }
 
+const lacksNdp = ({ ndp, ndpDueMs }: ActiveInterface): boolean => !ndp && ndpDueMs === undefined
+
+function listWithoutNdp({ answering }: Layer2State): Layer2Report["withoutNdp"] {
+  const names = [...answering].flatMap(([name, active]) => (lacksNdp(active) ? name : []))
+  return names.length > 0 ? names : undefined
+}
+
 function describeDownLinks({ down, answering }: Layer2State): Layer2Report["down"] {
   const lost = [...collectSubnets(down).list]
   const up = new Set<string>()
-  for (const { link, ndp, ndpDueMs } of answering.values()) {
-    const lacksNdp = !ndp && ndpDueMs === undefined
-    for (const subnet of getLinkSubnets(link))
-      if (lacksNdp && parsePrefix(subnet.prefix)?.family === "ipv6") lost.push(subnet)
+  for (const active of answering.values()) {
+    for (const subnet of getLinkSubnets(active.link))
+      if (lacksNdp(active) && parsePrefix(subnet.prefix)?.family === "ipv6") lost.push(subnet)
       else up.add(subnet.prefix)
   }
   const subnets = lost.filter(({ prefix }) => !up.has(prefix))
@@ -68,7 +75,7 @@ export function withMonitoredNodes(
   const { name, nodes } = latestResults
   const next = new Map(resultsByInterface)
   // Delete empty results, so that short-lived Pod interfaces do not pile up in the map.
-  if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
+  if (nodes.responsive.length === 0 && nodes.silent.length === 0 && !nodes.isDeaf) next.delete(name)
   else next.set(name, nodes)
   return next
 }
@@ -81,12 +88,14 @@ export function mergeMonitoredNodes(
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)
   const detectionMs = Math.max(0, ...interfaces.values().map((nodes) => nodes.detectionMs ?? 0)) || undefined
+  const shorter = [...interfaces.values()].flatMap((nodes) => Object.entries(nodes.shorterMs ?? {}))
   const isFlapping = !flapping.isDisjointFrom(interfaces) || undefined
   return omitUndefined({
     kind: "monitored-nodes",
     responsive: [...responsive],
     silent: [...silent],
     detectionMs,
+    shorterMs: shorter.length === 0 ? undefined : Object.fromEntries(shorter),
     isFlapping,
   })
 }

@@ -24,9 +24,11 @@ export interface NodeHealth {
   readonly phase: "unknown" | "not-ready" | "warming-up" | "healthy"
   /**
    * False once kube-proxy has failed its health check for a minute. Absent if it has never passed it.
-   * This moves no address: its rules outlive it, and a CNI may have replaced it.
+   * Its rules outlive it, and a CNI may have replaced it.
    */
   readonly isKubeProxyUp?: boolean
+  /** Whether it has passed one of the last three checks. When it is removed from all nodes, none then looks better. */
+  readonly isProxyAnswering?: boolean
   /** Absent until the node has had a gateway. */
   readonly gateways?: readonly Ip[]
 }

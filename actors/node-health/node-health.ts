@@ -21,6 +21,7 @@ type Message =
   | NodeFacts
   | Targets
   | { readonly kind: "round-over" | "pod-answered" | "proxy-due" | "proxy-answered" | "proxy-silent" | "gateways-due" }
+  | { readonly kind: "proxy-late" }
 
 interface HealthState {
   readonly config: NodeHealthConfig
@@ -36,6 +37,7 @@ const roundMs = 1_000
 const maxRounds = 90
 const probesPerRound = 3
 const proxyIntervalMs = 5_000
+const proxyLateMs = 3.5 * proxyIntervalMs
 const proxySilenceMs = 60_000 + proxyIntervalMs
 const gatewayScanMs = 60_000
 
@@ -49,6 +51,7 @@ export const nodeHealthActor: Actor<NodeHealthConfig, HealthState, Message> = {
     if (environment.host !== undefined) timers.every("gateways", gatewayScanMs, { kind: "gateways-due" })
     if (config.checks !== undefined) timers.every("proxy", proxyIntervalMs, { kind: "proxy-due" })
     if (health.isKubeProxyUp === true) timers.set("silence", proxySilenceMs, { kind: "proxy-silent" })
+    if (config.checks !== undefined) timers.set("late", proxyLateMs, { kind: "proxy-late" })
     return { config, health }
   },
   receive(state, message, context) {
@@ -77,7 +80,10 @@ function handle(state: HealthState, message: Message, context: Context): HealthS
       return state
     case "proxy-answered":
       context.timers.set("silence", proxySilenceMs, { kind: "proxy-silent" })
-      return withHealth(state, { isKubeProxyUp: true })
+      context.timers.set("late", proxyLateMs, { kind: "proxy-late" })
+      return withHealth(state, { isKubeProxyUp: true, isProxyAnswering: true })
+    case "proxy-late":
+      return withHealth(state, { isProxyAnswering: false })
     case "proxy-silent":
       return withHealth(state, { isKubeProxyUp: false })
   }

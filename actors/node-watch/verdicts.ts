@@ -70,10 +70,10 @@ export class Verdicts {
     this.#publish()
   }
 
-  /** `detectionMs` is undefined while this node's own link is in doubt. The kernels of the `stalled` nodes may drop probes. */
-  tick(detectionMs: number | undefined, stalled: ReadonlySet<string>): void {
+  /** `getDetectionMs` is undefined while this node's own link is in doubt. The kernels of the `stalled` nodes may drop probes. */
+  tick(getDetectionMs: ((node: string) => number) | undefined, stalled: ReadonlySet<string>): void {
     const isExcused = (node: string) => stalled.has(node) || this.#responsive.has(node)
-    if (detectionMs !== undefined) for (const node of this.#suspects.tick(detectionMs, isExcused)) this.#probe(node)
+    if (getDetectionMs) for (const node of this.#suspects.tick(getDetectionMs, isExcused)) this.#probe(node)
     if (!this.#suspects.isIdle) this.#context.timers.set("suspects", tickMs, { kind: "suspects-due" })
     this.#publish()
   }

@@ -45,6 +45,8 @@ export class MonitoredPeer {
   address: Ip | undefined
   /** Its own `--detection-time`. */
   detectionMs: number | undefined
+  /** When its last heartbeat of any kind arrived. */
+  seenMs = -Infinity
   helloMs = -Infinity
   pingedMs = -Infinity
   /** The send time of the newest ping that it has acknowledged. */

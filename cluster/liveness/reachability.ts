@@ -1,7 +1,9 @@
+import { setLruEntry } from "../../common/collections.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { mayHaveClients } from "./claims.ts"
 import type { AddressOwnership } from "./ownership.ts"
+import { monitorsPerNode } from "./settings.ts"
 import type { SegmentContext } from "./state.ts"
 
 /** The results of the test ARP and NDP requests that this node sends for other nodes' Service addresses. */
@@ -17,30 +19,23 @@ const minMisses = 4
 const reportAfterMs = 20_000
 const maxUnanswered = 1024
 
-/**
- * Detects switches that drop ARP or NDP for Service addresses, by sending test requests to another speaker.
- * Causes no failover.
- */
+/** A speaker whose replies this node tests. */
+interface Subject {
+  /** When it last named one of its Service addresses in an ack. */
+  sampledMs: number
+  requests: number
+  /** The requests since its last reply. */
+  misses: number
+  readonly unanswered: Map<Ip, { readonly sinceMs: number; readonly misses: number }>
+}
+
+/** Detects switches that drop ARP or NDP for Service addresses. Two monitors ask for the addresses that a speaker names. */
 export class ReachabilityChecker {
   readonly #context: SegmentContext
   readonly #ownership: AddressOwnership
-  #samples: Iterator<Ip, undefined> | undefined
-  #nextSampleMs = 0
-  /** The speaker to which this node sends test ARP or NDP requests. Missing replies suggest that a switch drops them. */
-  #subject:
-    | {
-        readonly name: string
-        /**
-         * When this speaker last named one of its Service addresses in a heartbeat reply.
-         * This node sends an ARP or NDP request for such an address, to test whether a switch drops the packets.
-         */
-        sampledMs: number
-        requests: number
-        /** The number of test ARP or NDP requests sent since the peer last replied. */
-        misses: number
-      }
-    | undefined
-  readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
+  /** What this node names next to each of its two monitors, and when. */
+  readonly #samples = new Map<string, { readonly ips: Iterator<Ip, undefined>; readonly dueMs: number }>()
+  readonly #subjects = new Map<string, Subject>()
 
   constructor(context: SegmentContext, ownership: AddressOwnership) {
     this.#context = context
@@ -49,66 +44,63 @@ export class ReachabilityChecker {
 
   get result(): ReachabilityResult {
     const nowMs = this.#context.host.nowMs()
-    const subject = this.#subject
-    if (subject === undefined || nowMs - subject.sampledMs > reportAfterMs)
-      return { addresses: new Map(), responsive: new Set() }
-    const isSilent = subject.misses >= minMisses
-    const lost = this.#unanswered
-      .entries()
-      .filter(([, { sinceMs, misses }]) => nowMs - sinceMs >= reportAfterMs && (isSilent || misses >= minMisses))
-    return {
-      addresses: new Map(lost.map(([ip]) => [ip, subject.name])),
-      responsive: new Set(isSilent ? [] : [subject.name]),
+    const [addresses, responsive] = [new Map<Ip, string>(), new Set<string>()]
+    for (const [name, subject] of this.#subjects) {
+      if (nowMs - subject.sampledMs > reportAfterMs) continue
+      const isSilent = subject.misses >= minMisses
+      if (!isSilent) responsive.add(name)
+      for (const [ip, { sinceMs, misses }] of subject.unanswered)
+        if (nowMs - sinceMs >= reportAfterMs && (isSilent || misses >= minMisses)) addresses.set(ip, name)
     }
+    return { addresses, responsive }
   }
 
-  /**
-   * Picks one of this node's Service addresses for another speaker to test with ARP or NDP.
-   * Undefined if no test is due.
-   */
-  takeSample(): Ip | undefined {
+  /** Picks one of this node's Service addresses for a monitor to test. Undefined if no test is due. */
+  takeSample(monitor: string): Ip | undefined {
     const { host } = this.#context
-    if (host.nowMs() < this.#nextSampleMs) return undefined
-    const ip = this.#samples?.next().value ?? (this.#samples = this.#ownership.table.listActive()).next().value
-    if (ip !== undefined) this.#nextSampleMs = host.reserveCheckMs()
+    const known = this.#samples.get(monitor)
+    if (host.nowMs() < (known?.dueMs ?? 0)) return undefined
+    let ips = known?.ips ?? this.#ownership.table.listActive()
+    const ip = ips.next().value ?? (ips = this.#ownership.table.listActive()).next().value
+    if (ip !== undefined) setLruEntry(this.#samples, monitor, { ips, dueMs: host.reserveCheckMs() }, monitorsPerNode)
     return ip
   }
 
   onAck({ from, mac, sample, addresses }: Heartbeat): void {
     const { host } = this.#context
-    for (const claim of from === this.#subject?.name ? addresses : [])
-      if (!mayHaveClients(claim)) this.#unanswered.delete(claim.ip)
+    const nowMs = host.nowMs()
+    const known = this.#subjects.get(from)
+    for (const claim of addresses) if (!mayHaveClients(claim)) known?.unanswered.delete(claim.ip)
     if (sample === undefined) return
-    if (this.#subject?.name !== from) {
-      this.#subject = { name: from, sampledMs: 0, requests: 0, misses: 0 }
-      this.#unanswered.clear()
-    }
-    const subject = this.#subject
-    subject.sampledMs = host.nowMs()
-    // Find the Service address of the oldest unanswered ARP or NDP request.
-    const [oldest = sample] = this.#unanswered.keys()
-    // Choose the address for the next test ARP or NDP request.
-    // Alternate between the oldest address that got no reply and the new address that the other speaker has named.
-    // After several misses in a row, all of its addresses may be unreachable, so test only the new ones.
+    const isCurrent = known !== undefined && nowMs - known.sampledMs <= reportAfterMs
+    const subject: Subject = isCurrent ? known : { sampledMs: 0, requests: 0, misses: 0, unanswered: new Map() }
+    setLruEntry(this.#subjects, from, subject, monitorsPerNode)
+    subject.sampledMs = nowMs
+
+    const { unanswered } = subject
+    const [oldest = sample] = unanswered.keys()
+    // The oldest address without a reply takes turns with the new one. After several misses, all may be unreachable.
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
-    const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
+    const { sinceMs = nowMs, misses = 0 } = unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
     subject.misses++
     // An address that gets no ARP or NDP reply may simply have moved. So ask the speaker whether it still announces it.
-    if (this.#unanswered.has(oldest)) this.#ownership.query(from, oldest)
-    this.#unanswered.delete(ip)
-    if (this.#unanswered.size >= maxUnanswered) this.#unanswered.delete(oldest)
-    this.#unanswered.set(ip, { sinceMs, misses: misses + 1 })
+    if (unanswered.has(oldest)) this.#ownership.query(from, oldest)
+    unanswered.delete(ip)
+    if (unanswered.size >= maxUnanswered) unanswered.delete(oldest)
+    unanswered.set(ip, { sinceMs, misses: misses + 1 })
   }
 
   onClaim(ip: Ip): void {
-    if (this.#subject === undefined || !this.#unanswered.delete(ip)) return
-    if (this.#subject.misses > minMisses) this.#unanswered.clear()
-    this.#subject.misses = 0
+    for (const subject of this.#subjects.values()) {
+      if (!subject.unanswered.delete(ip)) continue
+      if (subject.misses > minMisses) subject.unanswered.clear()
+      subject.misses = 0
+    }
   }
 
   /** Forgets whether the node `name` answers ARP and NDP for its addresses. Call it when the node fails or restarts. */
   forget(name: string): void {
-    if (this.#subject?.name === name) this.#subject = undefined
+    this.#subjects.delete(name)
   }
 }

@@ -59,13 +59,13 @@ export class Suspects {
   }
 
   /** Returns the nodes to probe now. `isExcused` accepts a node whose silence proves nothing. */
-  tick(detectionMs: number, isExcused: (node: string) => boolean): readonly string[] {
+  tick(getDetectionMs: (node: string) => number, isExcused: (node: string) => boolean): readonly string[] {
     const due: string[] = []
     for (const [node, before] of this.#ticks) {
       const ticks = before + 1
       this.#ticks.set(node, ticks)
       // An excuse counts only at the end, because heartbeats can be later to miss a dead node than a probe.
-      if (ticks >= Math.max(2, detectionMs / tickMs)) {
+      if (ticks >= Math.max(2, getDetectionMs(node) / tickMs)) {
         if (isExcused(node)) this.forget(node)
         else this.#dead.add(node)
       }

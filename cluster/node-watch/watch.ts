@@ -33,6 +33,8 @@ export interface NodeWatchSchedule {
   readonly responsive: ReadonlySet<string>
   /** A shorter silence is not reported. It is the longest detection time that this speaker knows of. */
   readonly detectionMs: number
+  /** The nodes that have told a shorter time. An entry stays while its node is silent. */
+  readonly shorterMs: ReadonlyMap<string, number>
   /** True if the last report named a silent node. */
   readonly hasReported: boolean
 }
@@ -113,8 +115,13 @@ export const initialNodeWatch: NodeWatchSchedule = {
   cursor: 0,
   responsive: new Set(),
   detectionMs: 0,
+  shorterMs: new Map(),
   hasReported: false,
 }
+
+/** One node's long detection time must not slow the verdicts on the others. */
+export const getDetectionMs = ({ detectionMs, shorterMs }: NodeWatchSchedule, node: string): number =>
+  shorterMs.get(node) ?? detectionMs
 
 export function withWatchedNodes(
   schedule: NodeWatchSchedule,
@@ -139,6 +146,7 @@ export function withWatchedNodes(
     cursor: isNew || schedule.cursor >= others.length ? 0 : schedule.cursor,
     // Remember when each node last answered, until the node is deleted from the cluster.
     answeredMs: filterTimes(schedule.answeredMs, existingNodes),
+    shorterMs: filterTimes(schedule.shorterMs, existingNodes),
     // A node that is no longer probed cannot answer, so its silence would keep the rounds thorough.
     silentSinceMs: filterTimes(schedule.silentSinceMs, probed),
   }
@@ -151,7 +159,9 @@ export function applyHeartbeats(
   nowMs: number,
 ): UpdatedNodeProbeSchedule {
   const { responsive, silent } = nodes
-  const schedule = { ...previous, responsive: new Set(responsive) }
+  const kept = [...previous.shorterMs].filter(([name]) => !responsive.includes(name))
+  const shorterMs = new Map([...kept, ...Object.entries(nodes.shorterMs ?? {})])
+  const schedule = { ...previous, responsive: new Set(responsive), shorterMs }
   // Only a change counts. Otherwise each report would start another round of probes.
   const hasBecomeSilent = silent.some((name) => previous.responsive.has(name) && previous.answeredMs.has(name))
   return {
@@ -228,14 +238,14 @@ export function applyProbeResults(
 
   const silentSinceMs = new Map(silent.map((node) => [node, previous.silentSinceMs.get(node) ?? requestedAtMs]))
   // The silence is proven up to the round's last probe.
-  const limitMs = requestedAtMs + probeRetryMs - previous.detectionMs
+  const provenMs = requestedAtMs + probeRetryMs
   // A stalled node that does not answer may be cut off. Without it, a report could make a partition look like one dead node.
   const isConclusive = nodes.every((node) => answered.has(node) || !stalled.has(node))
   const silentForMs = new Map(
     [...silentSinceMs].flatMap(([node, sinceMs]) =>
       // A node that answers heartbeats is alive, even if a firewall has closed its gossip port.
-      isConclusive && sinceMs <= limitMs && !previous.responsive.has(node)
-        ? [[node, nowMs - sinceMs - previous.detectionMs]]
+      isConclusive && sinceMs + getDetectionMs(previous, node) <= provenMs && !previous.responsive.has(node)
+        ? [[node, nowMs - sinceMs - getDetectionMs(previous, node)]]
         : [],
     ),
   )

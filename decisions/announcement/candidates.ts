@@ -7,7 +7,8 @@ import type { ClusterView } from "./cluster-view.ts"
 import { isLinkDown } from "./down-links.ts"
 import { mergeInterfaces } from "./interfaces.ts"
 import type { ElectionPrecedence } from "./criteria.ts"
-import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpoints } from "./endpoints.ts"
+import { countLocalEndpoints, hasLocalTrafficPolicy, hasOnlyTcp, type LocalEndpoints } from "./endpoints.ts"
+import { findFault } from "./faults.ts"
 import { findLayer2LastResort } from "./last-resort.ts"
 import { describeIneligible, isDrainReason, type IneligibleReason, findIneligibleReason } from "./node-eligibility.ts"
 import { getElectionIp, type ServicePart } from "./parts.ts"
@@ -53,6 +54,8 @@ export interface ElectionContext {
 export interface SharedAddress {
   /** All addresses of the Services that share an IP. The layer 2 election hashes the first one to rank the nodes. */
   readonly ips: readonly [Ip, ...Ip[]]
+  /** Those that more than one Service has. */
+  readonly common: readonly Ip[]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
   readonly local: LocalEndpoints
@@ -79,6 +82,11 @@ export function buildElectionContext(
   const { policies } = resolvePolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
+  // Services that share an address must elect alike, and another one may use UDP.
+  const keepsConnections = () =>
+    hasOnlyTcp(service) &&
+    !mayShare(service) &&
+    canPassBetween(local?.byNode.keys() ?? advertisements.flatMap(({ nodes }) => [...nodes]), view)
   return {
     ips: all,
     ip: shared?.ips[0] ?? getElectionIp(service, ips[0], view),
@@ -90,7 +98,8 @@ export function buildElectionContext(
       local,
       leavesEarly:
         local && (view.hasEagerSpeaker === true || (local.isTcp && canPassBetween(local.byNode.keys(), view))),
-      getLastResort: (node) => findLayer2LastResort(view, node, advertisements),
+      getLastResort: (node) =>
+        findLayer2LastResort(view, node, advertisements) ?? findFault(view, node, "layer2", all, keepsConnections),
     },
     policies,
     view,
@@ -105,6 +114,8 @@ export const selectAdvertisements = (
   poolAdvertisements.filter(({ serviceSelectors }) => selectorsAllow(serviceSelectors, service.labels))
 
 const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
+export const mayShare = ({ annotations }: ParsedService): boolean =>
+  sharingAnnotations.some((name) => Object.hasOwn(annotations, name))
 
 /**
  * MetalLB does not announce a Service that has the annotation `allow-shared-ip` if one of its L2Advertisements has
@@ -114,9 +125,7 @@ export const findSharingConflict = (
   advertisements: readonly L2Advertisement[],
   service: ParsedService,
 ): L2Advertisement | undefined =>
-  sharingAnnotations.some((name) => Object.hasOwn(service.annotations, name))
-    ? advertisements.find(({ serviceSelectors }) => serviceSelectors.length > 0)
-    : undefined
+  mayShare(service) ? advertisements.find(({ serviceSelectors }) => serviceSelectors.length > 0) : undefined
 
 /** Returns the sorted names of the nodes that take part in a layer 2 election. */
 export function listConsideredNodes(

@@ -1,4 +1,4 @@
-import type { DownLinks, ReportedLastResort } from "../../cluster/node-meta.ts"
+import type { DownLinks, NodeFault, ReportedLastResort } from "../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ElectionMeta } from "./policies.ts"
@@ -24,6 +24,8 @@ export interface ClusterView extends RingSupport {
   readonly downLinks?: ReadonlyMap<string, DownLinks>
   /** The nodes whose speaker reports them as last resort, including this one. Absent if there are none. */
   readonly lastResort?: ReadonlyMap<string, ReportedLastResort>
+  /** See `selectFaults`. */
+  readonly faults?: ReadonlyMap<string, readonly NodeFault[]>
   /** The taint keys that make a node the last resort. Default: `defaultLastResortTaints`. */
   readonly lastResortTaints?: readonly string[]
   /** `NodeMeta.missingInterfaces` by node. Absent if no node misses an interface. */

@@ -57,9 +57,12 @@ export function computeFailoverRank(
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
   view: ClusterView,
-  electionOptions: ElectionScope = {},
+  scope: ElectionScope = {},
 ): FailoverRank | undefined {
   const { ips: all, layer2Ips: ips = all, layer2 } = decisions
+  // See `decideService` for an address that has left the election of its sharers.
+  const isApart = scope.shared !== undefined && !layer2.reasons.some(({ rule }) => rule === "shared-address")
+  const electionOptions = isApart ? {} : scope
   const me = view.nodeName
   const [first, ...others] = ips
   const elected = layer2.reasons.find((reason) => reason.rule === "election")?.candidates.map(({ node }) => node) ?? []

@@ -1,11 +1,11 @@
-import type { ReportedLastResort } from "../../cluster/node-meta.ts"
+import type { FaultCause, ReportedLastResort } from "../../cluster/node-meta.ts"
 import type { NodeDeparture } from "../../config/objects.ts"
 
 /**
  * Why a node announces a Service only if no other node can. A last-resort node stays a candidate, so a wrong signal cannot take
  * a Service down.
  */
-export type LastResortReason = NodeDeparture | "tainted" | ReportedLastResort | "no-interface"
+export type LastResortReason = NodeDeparture | "tainted" | ReportedLastResort | "no-interface" | FaultCause
 
 /** Formats the reason as a clause about the node, such as "the node is shutting down". */
 export function describeLastResort(reason: LastResortReason): string {
@@ -26,5 +26,13 @@ export function describeLastResort(reason: LastResortReason): string {
       return "the node was recently replaced because it was silent"
     case "no-interface":
       return "the node cannot answer on any interface that the L2Advertisements name"
+    case "unanswered":
+      return "the node's ARP or NDP replies for some addresses do not reach the other speakers"
+    case "not-forwarding":
+      return "IP forwarding is off on an interface on which the node would draw a pool's traffic"
+    case "no-kube-proxy":
+      return "kube-proxy on the node keeps failing its health check"
+    case "no-link-local":
+      return "the node has no usable IPv6 link-local address, and so cannot answer NDP"
   }
 }

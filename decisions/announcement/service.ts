@@ -25,7 +25,7 @@ export interface ProtocolDecisions {
   readonly pool: string
   /** The addresses of the Service, in the order of its status. */
   readonly ips: readonly Ip[]
-  /** The subset of `ips` to announce by layer 2. Set if the addresses are in two pools and just one pool uses layer 2. */
+  /** The subset of `ips` to announce by layer 2. Set if just one of two pools uses layer 2, or another Service's node has the other. */
   readonly layer2Ips?: readonly Ip[]
   readonly bgp: Verdict<BgpDecision, BgpReason>
   readonly layer2: Verdict<Layer2Decision, Layer2Reason>
@@ -77,16 +77,17 @@ export function decideService(
   const pool = findServicePool(ips, view.snapshot, service)
   if (pool === undefined) return stop("ipNotAllowed", { rule: "address-not-allowed", ips })
 
-  const { name, layer2Ips, l2Advertisements } = pool
+  const { name, l2Advertisements } = pool
   const bgp = decideBgp(service, ips, pool, endpoints, view)
-  const layer2 = decideLayer2(
-    service,
-    layer2Ips ?? [first, ...others],
-    l2Advertisements,
-    endpoints,
-    view,
-    electionOptions,
-  )
+  const all = pool.layer2Ips ?? [first, ...others]
+  const together = decideLayer2(service, all, l2Advertisements, endpoints, view, electionOptions)
+
+  // The node of a shared address may have no Pod of this Service. Its other address then has an election of its own.
+  const lacking = together.reasons.find(({ rule }) => rule === "leader-lacks-endpoint")
+  const own = lacking && all.find((ip) => electionOptions.shared?.common.includes(ip) === false)
+  const apart = own && decideLayer2(service, [own], l2Advertisements, endpoints, view)
+  const layer2 = apart ? { ...apart, reasons: [...apart.reasons, lacking] } : together
+  const layer2Ips = own ? [own] : pool.layer2Ips
   return {
     decision: omitUndefined({ kind: "considered", pool: name, ips, layer2Ips, bgp, layer2 }),
     reasons: [{ rule: "pool", pool: name, ips }],

@@ -39,10 +39,11 @@ export function buildSharedAddress(
   // Do not group Services that have identical addresses, because each Service's own election picks the same node.
   // With `externalTrafficPolicy: Local`, the winner also depends on each Service's endpoints, so do group them.
   if (hasSameAddresses && !electing.some(({ service }) => hasLocalTrafficPolicy(service))) return undefined
-  const others = new Set(electing.flatMap(({ ips }) => ips).filter((ip) => ip !== first))
+  const users = Map.groupBy(electing.flatMap(({ ips }) => ips).sort(), (ip) => ip)
   const services = [...new Set(electing.map(({ service }) => service.key))].sort()
   return {
-    ips: [first, ...[...others].sort()],
+    ips: [first, ...users.keys().filter((ip) => ip !== first)],
+    common: [...users].flatMap(([ip, { length }]) => (length > 1 ? ip : [])),
     services: services.slice(0, maxNamedServices),
     local: countLocalEndpoints(electing),
   }

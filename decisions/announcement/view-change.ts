@@ -33,7 +33,8 @@ const maxChangedNodes = 64
  * @returns "all" if every Service must be re-evaluated, or undefined if none must be.
  */
 export function compareViews(before: ClusterView, after: ClusterView): ViewChange | "all" | undefined {
-  if (!isDeepStrictEqual(getClusterWideInputs(before), getClusterWideInputs(after))) return "all"
+  // Whether a fault counts for a Service depends on all other nodes.
+  if (after.faults || !isDeepStrictEqual(getClusterWideInputs(before), getClusterWideInputs(after))) return "all"
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
   const promoted: string[] = []

@@ -1,6 +1,7 @@
 import { formatPartKey, type PartKey, toServiceKey } from "../../../decisions/announcement/parts.ts"
 import type { HeartbeatStatus } from "../../../cluster/liveness/segment.ts"
 import type { ElectionPoliciesStatus, SpeakerStatus, WitnessStatus } from "../../../actors/announcer/messages.ts"
+import { describePatience } from "../../../decisions/draining/patience.ts"
 import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
 import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
@@ -113,11 +114,13 @@ export function describeSpeaker(status: SpeakerStatus): string {
 function listLivenessRows(liveness: SpeakerStatus["liveness"]): readonly (readonly string[])[] {
   if (liveness === undefined) return [["liveness", "disabled"]]
 
-  const { state, reason, report } = liveness
+  const { state, reason, report, detectionMs, patience } = liveness
   const rows = [
     ["liveness", [state, reason].filter(Boolean).join(": ")],
     ...(state === "on" ? toKeyValueTableRows("heartbeats", describeHeartbeats(report?.heartbeats ?? {})) : []),
   ]
+  if (detectionMs !== undefined)
+    rows.push(["detection time", `${detectionMs / 1000} s${patience ? `, because ${describePatience(patience)}` : ""}`])
   if (report?.standingIn !== undefined)
     rows.push(["stands in", `for ${report.standingIn.length} addresses, with the MAC of a node whose speaker is gone`])
   return rows

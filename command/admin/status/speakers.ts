@@ -1,4 +1,6 @@
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
+import { describePatience, patientDetectionMs } from "../../../decisions/draining/patience.ts"
+import { formatList } from "../../../diagnosis/text.ts"
 import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
 import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
 import { formatTable } from "../table.ts"
@@ -35,8 +37,17 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
   return [
     formatTable([hasDraining ? [...titles, "KEEPS CONNS"] : titles, ...rows]),
     ...notes,
+    ...listPatienceNotes(statuses),
     ...listDrainingNotes(statuses),
     ...listNatNotes(statuses),
     ...listHoldNotes(statuses),
   ].join("\n")
 }
+
+const listPatienceNotes = (statuses: readonly SpeakerStatus[]): readonly string[] =>
+  [...Map.groupBy(statuses, ({ liveness }) => liveness?.state === "on" && liveness.patience)].flatMap(
+    ([cause, some]) =>
+      cause
+        ? `${formatList(some.map(({ node }) => node))}: the detection time is ${patientDetectionMs / 1000} s, because ${describePatience(cause)}`
+        : [],
+  )

@@ -77,7 +77,7 @@ spec:
             {{- if ne (join "," $speaker.lastResortTaints) "ToBeDeletedByClusterAutoscaler" }}
             - --last-resort-taints={{ join "," $speaker.lastResortTaints }}
             {{- end }}
-            {{- if not (has (toString $speaker.detectionTime) (list "1.5s" "" "<nil>")) }}
+            {{- if $speaker.detectionTime }}
             - --detection-time={{ $speaker.detectionTime }}
             {{- end }}
             {{- if not (has (toString $speaker.layer2.restartTime) (list "60s" "" "<nil>")) }}

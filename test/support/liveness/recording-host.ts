@@ -32,7 +32,7 @@ export class RecordingHost implements SegmentEnvironment {
   isOnLink = () => true
   getGossipLink = () => undefined
   receivedMs = () => -Infinity
-  testLink(): void {}
+  testLink = () => false
   send(): void {}
   countDrop(): void {}
   probePort(): void {}

@@ -55,7 +55,7 @@ export class Scene extends Model {
       }
       node.testLink = () => {
         this.#record(node, "link-test", undefined)
-        testLink()
+        return testLink()
       }
       node.configure = (config) => this.#applyView(node, config)
     }
@@ -116,7 +116,10 @@ export class Scene extends Model {
 
   /** Says whether a host that is no speaker answers the node's link tests, on whatever side of a partition it is. */
   setGateway(index: number, isAnswering: boolean): this {
-    this.node(index).receivedMs = () => (isAnswering ? this.nowMs : -Infinity)
+    const node = this.node(index)
+    const testLink = node.testLink.bind(node)
+    node.receivedMs = () => (isAnswering ? this.nowMs : -Infinity)
+    node.testLink = () => testLink() && isAnswering
     return this
   }
 

@@ -86,8 +86,12 @@ test("the sections that were added to gossip's metadata keep their bytes", (t) =
     replaced: [0x5678],
     keptPools: [0x9abc],
     lacksKeptPool: true,
+    isProxyUp: true,
+    faults: [{ cause: "not-forwarding", scope: 0x1122, isNew: true }],
+    unanswered: [{ node: 0x3344, scope: 0x5566 }],
   } as const
-  const hex = ["54720100", "01000118", "0700021234", "0a0002def0", "0800025678", "0900029abc"].join("")
+  const faults = ["0b000401011122", "0c000433445566"]
+  const hex = ["54720100", "01000138", "0700021234", "0a0002def0", "0800025678", "0900029abc", ...faults].join("")
   t.deepEqual(decodeNodeMeta(toBytes(hex)), added)
   t.is(toHex(encodeNodeMeta(added)), hex)
 })

@@ -5,6 +5,7 @@ import type { Member } from "../../../../cluster/messages.ts"
 import { getObjectAt } from "../../../../common/json.ts"
 import { type AnyShape, describable, mapOf, oneOf, type Shape, union } from "../../../../common/shape.ts"
 import { describeBgpReason } from "../../../../decisions/announcement/bgp.ts"
+import { describePatience } from "../../../../decisions/draining/patience.ts"
 import { describeLastResort } from "../../../../decisions/announcement/last-resort-reason.ts"
 import { describeLayer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { describeIneligible } from "../../../../decisions/announcement/node-eligibility.ts"
@@ -140,7 +141,12 @@ export const speakerStatus = {
   interfaces: names,
   "lacksNetRaw?": "boolean",
   "layer2Duty?": oneOf("starting", "selected"),
-  "liveness?": { ...onOrOff, "report?": liveness },
+  "liveness?": {
+    ...onOrOff,
+    "detectionMs?": "number",
+    "patience?": describable(describePatience),
+    "report?": liveness,
+  },
   "policies?": onOrOff,
   "witness?": {
     displayUrl: "string",

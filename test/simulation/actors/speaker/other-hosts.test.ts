@@ -48,7 +48,11 @@ const listReported = ({ api }: Cluster) =>
 /** Starts speakers whose only pool is in their subnet, without BGP. `neighbors` stands for the kernel's table. */
 async function start(range: string, options: Options = {}) {
   const neighbors: { address: string; mac: Uint8Array }[] = []
-  const host = { neighbors: () => ok(neighbors), defaultRoutes: () => ok([{ gateway: "10.0.0.253" }]) }
+  const host = {
+    addresses: () => [],
+    neighbors: () => ok(neighbors),
+    defaultRoutes: () => ok([{ gateway: "10.0.0.253" }]),
+  }
   const environmentOf = (_: string, environment: Environment) => ({
     ...environment,
     host: new Proxy(host, { get: (known, name) => Reflect.get(known, name) ?? (() => ({ ok: false })) }) as never,

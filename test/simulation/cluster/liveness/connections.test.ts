@@ -123,8 +123,8 @@ for (const [family, address] of [
       if (!isOn) return it.network.heal()
       for (const far of it.others) for (const near of [it.leader, "router", "client"]) it.network.partition(far, near)
     }
-    // The leader learns of a neighbor with which it can test its link.
-    await it.resolve(ip("192.0.2.99"))
+    // The leader learns of a neighbor with which it can test its link. It notes one requester in 100 ms, which may be a monitor.
+    for (const pauseMs of [150, 0]) await it.resolve(ip("192.0.2.99")).then(() => it.sim.runFor(pauseMs))
     for (const blipMs of [1200, 1900, 2300, 2650, 3700]) await it.repeat(1, cutTrunk, blipMs, 5000)
     t.deepEqual([it.moves, await it.ask(100)], [[], [it.leader]])
     t.true(it.logged("takeOver").length > 0, "the far side has served its own clients")

@@ -100,8 +100,9 @@ test("a drain by command loses no request and survives actor crashes", async (t)
       ],
     )
 
-    for (const path of await listVictims(it.systemOf("charlie"))) {
-      t.true(await it.killActor("charlie", path))
+    // Children go first, because a parent starts some only on demand.
+    for (const path of (await listVictims(it.systemOf("charlie"))).toSorted((a, b) => b.length - a.length)) {
+      t.true(await it.killActor("charlie", path), path)
       goesTo(t, await requestRepeatedly(it, 4000), "bravo", seed)
       t.true((await it.drainStatus("charlie")).command, path)
     }

@@ -5,7 +5,8 @@ import { cluster, web } from "../../../support/liveness/cluster.ts"
 
 test("speakers report their gateway, and do not announce a Service that has its address", async (t) => {
   let gateway: string = web
-  const host: Pick<HostNetworkConfigReader, "listRoutes" | "reach"> = {
+  const host: Pick<HostNetworkConfigReader, "addresses" | "listRoutes" | "reach"> = {
+    addresses: () => [],
     listRoutes: () =>
       ok([
         { table: 254, prefix: "10.244.1.0/24", interfaceIndex: 1, gateway: "10.0.0.2" },

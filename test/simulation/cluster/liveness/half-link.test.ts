@@ -43,7 +43,7 @@ const directions = {
 }
 
 for (const [what, cut] of Object.entries(directions))
-  test(`a node whose link ${what} loses its addresses at once, and never holds another for long`, async (t) => {
+  test(`a node whose link ${what} loses its addresses at once, and never takes another`, async (t) => {
     const it = cluster(1, { hosts: 4, addresses })
     const cache = neighbor(it)
     await it.settled()
@@ -53,9 +53,7 @@ for (const [what, cut] of Object.entries(directions))
     for (const other of [...it.hosts, "client", "neighbor"]) if (other !== half) cut(it, other)
     const first = await misled(it, cache, mac, 2_000)
     t.true(Math.max(...first) <= 500, `for ${first.join(", ")} ms`)
-    // Once its gossip declares all others dead, a node that cannot receive announces their addresses. The others contradict
-    // it.
+    // Its gossip then declares all others dead, and elects it for every address.
     const later = await misled(it, cache, mac, 90_000)
-    t.log(`within a minute and a half, by address: ${later.join(", ")} ms`)
-    t.true(Math.max(...later) <= 3_000, `for ${later.join(", ")} ms`)
+    t.is(Math.max(...later), 0)
   })

@@ -42,7 +42,8 @@ async function start({ liveness = true } = {}) {
 }
 
 for (const [liveness, maxMoves] of [
-  [true, 45],
+  // The new leader, one defense, and its next repeat.
+  [true, 3],
   [false, 1],
 ] as const)
   test(`if the leader loses the API server and then its Pod, the moves end (liveness: ${liveness})`, async (t) => {

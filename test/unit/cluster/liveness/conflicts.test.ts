@@ -77,10 +77,10 @@ test("a reply does not keep a dead member alive, and an announcement only if it 
   t.true(isAnswering())
 })
 
-test("a lower-ranked member that keeps announcing is contradicted 16 times", (t) => {
+test("a lower-ranked member that keeps announcing is contradicted once", (t) => {
   const { host, claim } = start({ members: [member] })
   for (let i = 0; i < 30; i++) claim(1100)
-  t.is(host.announced.length, 16)
+  t.is(host.announced.length, 1)
 })
 
 for (const state of ["left", "dead"] as const)
@@ -170,11 +170,14 @@ test("a conflict over another address does not make a node use a ceased one agai
   t.false(isAnswering())
 })
 
-test("a member that has used up the defenses is contradicted again after 10 s of calm", (t) => {
+test("a member that has yielded to a defense is contradicted again, and one that has not keeps the clients while it replies", (t) => {
   const { host, claim } = start({ members: [member] })
-  for (let i = 0; i < 16; i++) claim(1100)
-  for (const thenMs of [11_000, 1000]) claim(thenMs)
-  t.is(host.announced.length, 17)
+  for (const thenMs of [11_000, 1100]) claim(thenMs)
+  t.is(host.announced.length, 2)
+  for (let i = 0; i < 60; i++) claim(10_000, i % 20 === 0)
+  t.is(host.announced.length, 2)
+  claim(40_000, false)
+  t.is(host.announced.length, 3)
 })
 
 test("beside MetalLB, the elected node does not yield to a higher rank that announces", (t) => {

@@ -14,10 +14,10 @@ function dropReplies(scene: Scene, ips: readonly Ip[]): Scene {
   return scene
 }
 
-test("one monitor checks a node's addresses in turn, once a second, without a broadcast", (t) => {
+test("two monitors check a node's addresses in turn, once a second together, without a broadcast", (t) => {
   const scene = start().run(10_000)
   between(t, scene.list({ kind: "request" }, 10_000).length, 9, 10)
-  t.is(scene.list({ kind: "request", from: 2, to: 0 }).length, scene.list({ kind: "request" }).length)
+  for (const from of [1, 2]) between(t, scene.list({ kind: "request", from, to: 0 }, 10_000).length, 4, 5)
   t.deepEqual(scene.node(2).segment?.reachability, { addresses: new Map(), responsive: new Set(["node-0000"]) })
 })
 
@@ -42,7 +42,8 @@ test("one dark address among many is reported, and only that one", (t) => {
 test("if all of a node's addresses are dark, all are reported, and one reply clears them", (t) => {
   const ips = listAddresses(30)
   const scene = dropReplies(startWith(ips), ips)
-  t.is(listLost(scene.run(70_000)).length, 30)
+  // Each monitor asks every two seconds.
+  t.is(listLost(scene.run(100_000)).length, 30)
   t.deepEqual(listLost(dropReplies(scene, []).run(3000)), [])
 })
 
@@ -79,19 +80,20 @@ test("at most 1024 dark addresses are remembered", (t) => {
 test("neither another node's announcements nor its failure clear the report", (t) => {
   const ips = listAddresses(30)
   const rankings = new Map<Ip, readonly number[]>([...ips.map((ip) => [ip, [0]] as const), [address, [1]] as const])
-  const scene = dropReplies(start({ detectionMs: 10_000, rankings }), ips).run(60_000)
+  const scene = dropReplies(start({ detectionMs: 10_000, rankings }), ips).run(90_000)
   scene.node(2).run((segment) => segment.onClaim({ ip: address, mac: scene.node(1).mac, gratuitous: true }))
   t.is(listLost(scene.begin("power-off", 1).run(12_000)).length, 30)
 })
 
-test("a node is not blamed for the dark addresses of the node that was checked before it", (t) => {
+test("a node is not blamed for the dark addresses of another", (t) => {
   const rankings = new Map([
     [address, [1]],
     ["192.0.2.2" as Ip, [0]],
   ])
   const scene = dropReplies(new Scene({ detectionMs: 10_000, rankings }).begin("power-off", 0), [address]).run(30_000)
   t.deepEqual(listLost(scene), [address])
-  t.deepEqual(listLost(scene.lose({ from: 1, to: 2 }).end("power-off", 0).run(3000)), [])
+  scene.lose({ from: 1, to: 2 }).end("power-off", 0).run(3000)
+  t.deepEqual(scene.node(2).segment?.reachability.addresses, new Map([[address, "node-0001"]]))
 })
 
 test("the addresses of a node that has failed are no longer reported", (t) => {

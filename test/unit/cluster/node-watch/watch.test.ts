@@ -53,8 +53,8 @@ function start({ self = "a", nodes = names, down = new Set<string>() } = {}) {
       next = planProbeRound(schedule, nowMs)
     },
 
-    hearHeartbeats(responsive: readonly string[], silent: readonly string[] = []) {
-      const result = applyHeartbeats(schedule, { responsive, silent }, nowMs)
+    hearHeartbeats(responsive: readonly string[], silent: readonly string[] = [], shorterMs = {}) {
+      const result = applyHeartbeats(schedule, { responsive, silent, shorterMs }, nowMs)
       schedule = result.schedule
       next = result.nextRound
       return next
@@ -75,6 +75,14 @@ test("a dead node is reported soon after the detection time, with the nodes that
   const { silent, reports } = watch.run(700)
   t.deepEqual(silent, ["b"])
   t.deepEqual(reports[0]?.answered, ["c", "d", "e", "f"])
+})
+
+test("a node with a shorter detection time is reported after its own", (t) => {
+  const watch = start()
+  watch.hearHeartbeats(["b", "c"], [], { b: 300 })
+  for (const name of ["b", "c"]) watch.down.add(name)
+  watch.hearHeartbeats([], ["b", "c"])
+  t.deepEqual(watch.run(detectionMs - 500).silent, ["b"])
 })
 
 test("a node that returns gets its clients back, by one last report", (t) => {

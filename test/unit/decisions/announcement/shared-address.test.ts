@@ -2,6 +2,7 @@ import test from "ava"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { describeLayer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideLayer2 } from "../../../../decisions/announcement/layer2.ts"
+import { decideService } from "../../../../decisions/announcement/service.ts"
 import { buildSharedAddress, type ServiceWithEndpoints } from "../../../../decisions/announcement/shared-address.ts"
 import { endpoints, ip, l2, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
 import { holding } from "../../../support/service.ts"
@@ -70,4 +71,21 @@ test("a Service is still answered if its only live node has a Pod that kube-prox
 test("a waiting Pod of one Service does not hide that its node serves another", (t) => {
   const waiting = { ...local("b", []), endpoints: { ...endpoints("alpha"), waitingNodes: ["charlie"] } }
   t.is(decide("charlie", local("a", ["charlie"]), waiting).decision.kind, "announce")
+})
+
+test("such a Service keeps the address that it has for itself, on the node of its Pod", (t) => {
+  const web = local("web", ["alpha"], holding("192.0.2.48", "2001:db8::1"))
+  const dns = local("dns", ["bravo"], holding("192.0.2.49", "2001:db8::1"))
+  const listAnnounced = (nodeName: string) =>
+    [web, dns].flatMap(({ service, endpoints }) => {
+      const cluster = view({ nodeName })
+      const { decision } = decideService(service, endpoints, cluster, {
+        shared: buildSharedAddress([web, dns], cluster),
+      })
+      const isAnnounced = decision.kind === "considered" && decision.layer2.decision.kind === "announce"
+      return isAnnounced ? (decision.layer2Ips ?? decision.ips) : []
+    })
+  const [alpha, bravo] = [listAnnounced("alpha"), listAnnounced("bravo")]
+  t.deepEqual([alpha[0], bravo[0]] as unknown, ["192.0.2.48", "192.0.2.49"])
+  t.is([...alpha, ...bravo].filter((one) => one === "2001:db8::1").length, 1)
 })
