@@ -13,6 +13,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
+import type { ActorRef } from "../../supervision/reference.ts"
 import { isLiveMember } from "../announcer/members.ts"
 import { type ActiveSnapshots, lastValidTopic } from "../announcer/messages.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
@@ -40,8 +41,8 @@ interface ScoutState {
   snapshot?: ConfigSnapshot | undefined
   /** The pools that this node may announce, and whether it looks after each. Undefined after a change of them or of the members. */
   pools?: ReturnType<typeof listPools> | undefined
-  /** The watch of the Services runs only once this node looks after a pool. */
-  watch?: "started" | "synced"
+  /** The watch of the Services runs only while this node looks after a pool. */
+  watch?: { readonly actor: ActorRef<never>; isSynced: boolean } | undefined
   hosts?: OtherHosts
   nodes?: readonly string[]
   plan?: ScoutingPlan
@@ -81,10 +82,10 @@ function handle(state: ScoutState, message: Message): boolean {
     const addresses = message.service && parseCurrentAddresses(message.service)
     if (isDeepStrictEqual(addresses ?? [], state.addresses.get(message.key) ?? [])) return false
     setOrDelete(state.addresses, message.key, addresses)
-    return state.watch === "synced"
-  } else if (message.kind === "synced") {
+    return state.watch?.isSynced === true
+  } else if (message.kind === "synced" && state.watch !== undefined) {
     for (const key of state.addresses.keys()) if (!message.services.has(key)) state.addresses.delete(key)
-    state.watch = "synced"
+    state.watch.isSynced = true
   } else return message.kind === "plan-due"
   return true
 }
@@ -106,15 +107,19 @@ function listPools({ config: { nodeName }, snapshot, members }: ScoutState) {
 function buildPlan(state: ScoutState, context: ActorContext<Message>): ScoutingPlan {
   const { config, snapshot, hosts, nodes = [] } = state
   state.pools ??= listPools(state)
-  if (state.watch === undefined && state.pools.some(({ isScout }) => isScout)) {
-    state.watch = "started"
+  const needsWatch = state.pools.some(({ isScout }) => isScout)
+  if (needsWatch && state.watch === undefined) {
     const watch = { api: config.api, watched: { services: true }, subscriber: context.self }
-    context.spawn({ id: "api", actor: apiActor, config: watch })
+    state.watch = { actor: context.spawn({ id: "api", actor: apiActor, config: watch }), isSynced: false }
+  } else if (!needsWatch && state.watch !== undefined) {
+    context.stop(state.watch.actor)
+    state.watch = undefined
+    state.addresses.clear()
   }
   const used = Map.groupBy([...state.addresses.values()].flat(), (ip) => snapshot && findPool(snapshot.pools, [ip]))
   const taken = { has: (ip: Ip) => hosts?.get(ip)?.endsWith("proxied") === false }
   const pools = state.pools.map(({ pool, family, ranges, interfaces, isScout }) => {
-    const free = isScout && state.watch === "synced" ? listNextFree(pool, family, new Set(used.get(pool)), taken) : []
+    const free = isScout && state.watch?.isSynced ? listNextFree(pool, family, new Set(used.get(pool)), taken) : []
     return { ranges, interfaces, free }
   })
   return { kind: "scouting", pools, routers: snapshot?.peers.map(({ session }) => session.address) ?? [], nodes }
