@@ -342,7 +342,8 @@ class LivenessState implements SegmentEnvironment {
 
   #onClaim(claim: AddressClaim): void {
     this.#config.activity.receivedMs = this.nowMs()
-    if (!claim.gratuitous && this.#config.resources.isSearchAnswer(claim.ip, claim.mac)) return
+    const isSearchAnswer = !claim.gratuitous && this.#config.resources.isSearchAnswer(claim.ip, claim.mac)
+    if (isSearchAnswer && !this.#segment.isSpeaker(claim.mac)) return
     if (!this.#config.isOwnMac(claim.mac)) this.#segment.onClaim(claim)
   }
 
