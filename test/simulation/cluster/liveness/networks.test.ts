@@ -69,7 +69,8 @@ for (const [family, prefix] of [
       )
     }
     await it.sim.runFor(3000)
-    t.true(peak() <= 5, "at rest")
+    // A node checks two others, answers its two monitors, and searches for other hosts twice a second.
+    t.true(peak() <= 6, "at rest")
     for (let i = 0; i < 30; i++) {
       t.deepEqual(await it.resolve(address), [it.leader])
       await it.sim.runFor(150)

@@ -6,8 +6,9 @@ import { serviceConditionsActor } from "../../../../actors/service-conditions/se
 import { decodeArpClaim } from "../../../../protocols/arp/claim.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
-import { ip } from "../../../support/announcer/objects.ts"
-import { type Cluster, cluster as speakers, type Options } from "../../../support/liveness/cluster.ts"
+import { endpoints, ip } from "../../../support/announcer/objects.ts"
+import { type Cluster, cluster as speakers, type Options, web } from "../../../support/liveness/cluster.ts"
+import { put } from "../../../support/speaker/harness.ts"
 
 const key = "default/web-0"
 
@@ -51,6 +52,9 @@ const lost = `${key} does not answer at 192.0.2.10: the ARP replies from charlie
 
 test("lost replies set the condition, and recovery clears it", async (t) => {
   const it = cluster(1)
+  // No other node can take the address.
+  put(it.api, "web-0", web, { externalTrafficPolicy: "Local" })
+  it.api.putEndpoints({ ...endpoints("charlie"), key })
   await it.settled()
   await it.answeredBy("charlie", 1000)
   await it.sim.runFor(60_000)
@@ -80,14 +84,19 @@ test("replies are lost from the beginning, for many addresses", async (t) => {
   const it = cluster(2, { addresses: Array.from({ length: 60 }, (_, i) => ip(`192.0.2.${10 + i}`)) })
   it.guard(true)
   await it.settled()
-  await it.sim.runFor(60_000)
+  await it.sim.runFor(10_000)
   const leaders = new Map(
     it.api.serviceStatusSets.flatMap(({ kind, nodeName, services }) =>
       kind === "layer2" ? [[nodeName, [...services.keys()].toSorted()] as const] : [],
     ),
   )
+  await it.sim.runFor(50_000)
   const concerned = [...it.api.services.keys()].filter((service) => condition(it, service)?.status === "False")
-  t.deepEqual(concerned.toSorted(), leaders.get("charlie"))
+  // The node gives its addresses up before each has been checked.
+  t.deepEqual(
+    concerned.filter((service) => leaders.get("charlie")?.includes(service) !== true),
+    [],
+  )
   t.true(concerned.length > 10)
 })
 

@@ -137,13 +137,10 @@ test("gossip alone decides while a member sends no heartbeats", async (t) => {
   const it = cluster(1, { plainHosts: ["alpha"] })
   await it.settled()
   await it.answeredBy("charlie", 1000)
-  t.deepEqual((await it.status("bravo"))?.liveness, {
+  t.like((await it.status("bravo"))?.liveness, {
     state: "off",
     reason: "node alpha does not run a speaker with --layer2-liveness",
-    ...((await it.status("bravo"))?.liveness?.report === undefined
-      ? {}
-      : { report: (await it.status("bravo"))?.liveness?.report }),
-  } as never)
+  })
   it.sim.network.killProcess("charlie")
   await it.sim.runFor(2000)
   t.deepEqual(await it.client.resolve(web, it.sim), [])
