@@ -20,7 +20,7 @@ const options = [
 /** Returns the advice for a folder that `-k` cannot build, judged by its kustomization's text and by kustomize's error. */
 export function adviseOnBuild(folder: string, kustomization: string, error = ""): string | undefined {
   const needed = options.filter(({ inError, inFile }) => inError.test(error) || inFile?.test(kustomization))
-  const command = `kubectl kustomize ${needed.map(({ option }) => option).join(" ")} ${shell`${folder}`}`
+  const command = shell`kubectl kustomize ${needed.flatMap(({ option }) => option.split(" "))} ${folder}`
   return needed.length > 0 ? `Build the folder yourself, and pass the output with -f -: ${command}` : undefined
 }
 
