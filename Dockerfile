@@ -2,7 +2,7 @@
 
 # This stage runs on the builder's own platform, so no other one needs emulation. None of its files reach the image.
 # Docker's legacy builder sets neither BUILDPLATFORM nor TARGETARCH.
-FROM --platform=${BUILDPLATFORM:-linux} node:24-bookworm-slim AS build
+FROM --platform=${BUILDPLATFORM:-linux} node:26-bookworm-slim AS build
 WORKDIR /source
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts

@@ -2,7 +2,7 @@
 version: 2
 updates:
   - package-ecosystem: npm
-    directory: /
+    directories: [/, /deploy/image/node]
     schedule: { interval: weekly }
     cooldown: { default-days: 7 }
     commit-message: { prefix: dependencies }
@@ -13,10 +13,11 @@ updates:
       style: { patterns: ["@biomejs/*", "oxlint*"] }
       tools: { dependency-type: development, update-types: [minor, patch] }
       majors: { update-types: [major] }
-    # The image stays on one major version of Node.js. See docs/dependencies.md.
+    # See docs/dependencies.md.
     ignore:
       - { dependency-name: node-linux-*, update-types: ["version-update:semver-major"] }
       - { dependency-name: "@types/node", update-types: ["version-update:semver-major"] }
+      - { dependency-name: js-yaml, update-types: ["version-update:semver-major"] }
 
   - package-ecosystem: github-actions
     directory: /

@@ -35,11 +35,6 @@ await Promise.all(Array.from({ length: availableParallelism() }, runQueued))
 async function runQueued() {
   for (let name = queue.shift(); name !== undefined; name = queue.shift()) {
     const { ok, output } = await run(checks[name])
-    // npm leaves out the native parts of oxlint and knip if it runs on a Node that they do not support, such as Debian 12's.
-    if (!ok && output.includes("Cannot find native binding")) {
-      console.log(`  - [skip] ${name} (needs a native package, which npm ci installs with Node 22.12 or newer)`)
-      continue
-    }
     console.log(ok ? `ok     ${name}` : `FAILED ${name}\n${output.trimEnd()}`)
     if (!ok) process.exitCode = 1
   }

@@ -3,7 +3,7 @@ import { homedir } from "node:os"
 import path from "node:path"
 import { pathToFileURL } from "node:url"
 import { main } from "./main.mjs"
-import { becomeNode, isNodeSupported } from "./with-node.mjs"
+import { becomeNode } from "./with-node.mjs"
 
 // By default, V8 lets garbage grow to three times the live objects, and gives the young heap 128 MiB. That doubles a command's memory.
 const heapFlags = ["--max-semi-space-size=16", "--heap-growing-percent=50"]
@@ -21,7 +21,7 @@ export async function launch(args) {
       process.env.XDG_CACHE_HOME || path.join(homedir(), ".cache"),
       "troupe/compile",
     )
-  if (!isNodeSupported() || !isBrief(args)) return becomeNode([...heapFlags, main, ...args])
+  if (!isBrief(args)) return becomeNode([...heapFlags, main, ...args])
 
   if (process.env.NODE_COMPILE_CACHE) module.enableCompileCache(process.env.NODE_COMPILE_CACHE)
   process.argv.splice(1, Infinity, main, ...args)

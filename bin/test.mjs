@@ -13,10 +13,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { availableParallelism, tmpdir } from "node:os"
 import path from "node:path"
 import { createInterface } from "node:readline"
-import { nodeProgram } from "./with-node.mjs"
+import { getNodeEnvironment } from "./with-node.mjs"
 
 const args = process.argv.slice(2)
-const { executable, env } = nodeProgram()
+const env = getNodeEnvironment()
 // Every test file is a process. The cache saves each from stripping types again, but it makes coverage imprecise.
 if (!env.NODE_V8_COVERAGE) env.NODE_COMPILE_CACHE ??= path.resolve("node_modules/.cache/compile")
 
@@ -221,7 +221,7 @@ async function runProperties() {
 
 /** Runs the tests that have a real peer with the peers of Debian's testing suite. */
 async function runWithNewestPeers() {
-  const withPeers = (...testArgs) => run("test/newest/with-peers.sh", [executable, "bin/test.mjs", ...testArgs])
+  const withPeers = (...testArgs) => run("test/newest/with-peers.sh", [process.execPath, "bin/test.mjs", ...testArgs])
   const results = [
     await withPeers(...peerTests, threeFiles),
     await withPeers("test/e2e/cluster/cluster.test.ts"),
@@ -238,7 +238,7 @@ async function runScript(...nodeArgs) {
 }
 
 function runNode(...rest) {
-  return run(executable, ...rest)
+  return run(process.execPath, ...rest)
 }
 
 /** Runs a program and passes each line of its output to `onLine`. Resolves to true if it exits with 0. */

@@ -112,7 +112,7 @@ function encodeSubnets(subnets: NodeMetaSubnets, budgetBytes: number): readonly 
  */
 function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
   let sections: Sections = {}
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
     const content = bytes.subarray(at + headBytes, at + headBytes + length)
     if (at + headBytes > bytes.length || content.length < length) return undefined
@@ -209,7 +209,7 @@ function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
   const [complete] = bytes
   if (complete === undefined) return undefined
   const list: NodeMetaSubnet[] = []
-  for (let at = 1; at < bytes.length; ) {
+  for (let at = 1; at < bytes.length;) {
     const code = bytes[at + 2]
     if (code === undefined) return undefined
     const family = code < ipv6From ? "ipv4" : "ipv6"

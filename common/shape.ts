@@ -35,12 +35,7 @@ export type Fields<T> = {
 }
 
 export type AnyShape =
-  | Check
-  | "string"
-  | "number"
-  | "boolean"
-  | readonly [AnyShape]
-  | { readonly [key: string]: AnyShape }
+  Check | "string" | "number" | "boolean" | readonly [AnyShape] | { readonly [key: string]: AnyShape }
 
 const maxDepth = 64
 /** A longer list overflows the stack when it is spread into a call. */

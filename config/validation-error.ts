@@ -13,12 +13,7 @@ export interface ValidationError {
 
 /** The kinds of custom resources that make up the configuration. */
 export type ConfigurationKind =
-  | "IPAddressPool"
-  | "L2Advertisement"
-  | "BGPAdvertisement"
-  | "BGPPeer"
-  | "Community"
-  | "BFDProfile"
+  "IPAddressPool" | "L2Advertisement" | "BGPAdvertisement" | "BGPPeer" | "Community" | "BFDProfile"
 
 interface ConflictWithOtherObject {
   /** The name of the conflicting object of the same kind. */

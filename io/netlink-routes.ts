@@ -201,7 +201,7 @@ export const readOutputInterface = (body: DataView): number | undefined =>
 function decodeMultipath(bytes: Uint8Array): readonly KernelNextHop[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const hops: KernelNextHop[] = []
-  for (let at = 0; at + hopLength <= view.byteLength; ) {
+  for (let at = 0; at + hopLength <= view.byteLength;) {
     const length = view.getUint16(at, true)
     if (length < hopLength || at + length > view.byteLength) break
     const hopView = new DataView(view.buffer, view.byteOffset + at, length)

@@ -51,7 +51,7 @@ export const readLinkIndex = (body: DataView): number | undefined =>
 export function splitNetlinkMessages(datagram: Uint8Array): NetlinkMessage[] {
   const view = new DataView(datagram.buffer, datagram.byteOffset, datagram.byteLength)
   const messages: NetlinkMessage[] = []
-  for (let at = 0; at + headerLength <= view.byteLength; ) {
+  for (let at = 0; at + headerLength <= view.byteLength;) {
     const length = view.getUint32(at, true)
     if (length < headerLength || at + length > view.byteLength) break
     messages.push({
@@ -140,7 +140,7 @@ export const decodeNetlinkAttributes = (body: DataView, offset: number): Map<num
 export function listNetlinkAttributes(bytes: Uint8Array = new Uint8Array()): [type: number, payload: Uint8Array][] {
   const read16 = (at: number) => (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8)
   const found: [number, Uint8Array][] = []
-  for (let at = 0; at + 4 <= bytes.length; ) {
+  for (let at = 0; at + 4 <= bytes.length;) {
     const length = read16(at)
     if (length < 4 || at + length > bytes.length) break
     found.push([read16(at + 2) & 0x3fff, bytes.subarray(at + 4, at + length)])

@@ -8,8 +8,7 @@ import { isInstalled, runProgram } from "./run.ts"
  * `advice` tells the user what to change.
  */
 export type NamespaceAccess =
-  | { readonly kind: "direct" | "user-namespace" }
-  | { readonly kind: "unavailable"; readonly advice: string }
+  { readonly kind: "direct" | "user-namespace" } | { readonly kind: "unavailable"; readonly advice: string }
 
 const userNamespaceVariable = "TROUPE_LAB_USER_NAMESPACE"
 const userNamespaceFlags = ["--map-root-user", "--mount"]

@@ -11,7 +11,7 @@ export interface AddressRange {
 /** Returns the fewest CIDR blocks that cover a range, in ascending order. An IPv6 range has up to 254. */
 export function listPrefixes({ family, first, last }: AddressRange): Prefix[] {
   const blocks: Prefix[] = []
-  for (let next = first; next <= last; ) {
+  for (let next = first; next <= last;) {
     // The largest block is limited by the alignment of its start, and by the rest of the range.
     const hostBits = Math.min(next === 0n ? Infinity : log2(next & -next), log2(last - next + 1n))
     const address = ipFromNumber(next, family)

@@ -218,7 +218,7 @@ function wrapSocket(socket: net.Socket, remote: IpAndPort): TcpConnection {
 /** Forwards socket events to the handlers. Node emits `close` exactly once. */
 function forwardEvents(socket: net.Socket, callbacks: TcpHandlers): void {
   let error: NetworkError | undefined
-  socket.on("data", (bytes) => callbacks.data(bytes))
+  socket.on("data", (bytes: Buffer) => callbacks.data(bytes))
   socket.on("drain", () => callbacks.drained?.())
   socket.on("end", () => {
     if (callbacks.ended === undefined) socket.end()

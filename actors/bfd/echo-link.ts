@@ -42,7 +42,9 @@ export class EchoLink {
     const socket = environment.packets.open(
       { interfaceIndex: config.interfaceIndex, frames: "bfd" },
       {
-        frame: (bytes) => created?.onFrame(bytes, returned),
+        frame: (bytes) => {
+          if (created !== undefined) created.#onFrame(bytes, returned)
+        },
         error: ({ code }) => {
           if (created !== undefined && code === "ENODEV") created.lost = true
         },
@@ -65,7 +67,7 @@ export class EchoLink {
     if (!this.lost) this.#socket.close()
   }
 
-  private onFrame(bytes: Uint8Array, returned: (sequence: number) => void): void {
+  #onFrame(bytes: Uint8Array, returned: (sequence: number) => void): void {
     const frame = decodeBfdFrame(bytes)
     if (frame?.kind === "control" && frame.from === this.place.peer) this.#neighborMac = frame.mac
     if (frame?.kind !== "echo" || frame.discriminator !== this.place.discriminator) return

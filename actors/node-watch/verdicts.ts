@@ -5,8 +5,7 @@ import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import { deadNodesTopic } from "./messages.ts"
 
 export type VerdictMessage =
-  | { readonly kind: "suspects-due" }
-  | { readonly kind: "kernel-answer"; readonly node: string }
+  { readonly kind: "suspects-due" } | { readonly kind: "kernel-answer"; readonly node: string }
 
 /** Probes the suspects of `cluster/node-watch/suspects.ts`, and publishes the verdicts. Without a suspect, it sends nothing. */
 export class Verdicts {

@@ -26,12 +26,7 @@ interface ScoutConfig {
 }
 
 type Message =
-  | ApiMessage
-  | MembersUpdate
-  | OtherHostsReport
-  | ActiveSnapshots
-  | NodeFacts
-  | { readonly kind: "plan-due" }
+  ApiMessage | MembersUpdate | OtherHostsReport | ActiveSnapshots | NodeFacts | { readonly kind: "plan-due" }
 
 /** It is changed in place. */
 interface ScoutState {

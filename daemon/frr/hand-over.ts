@@ -69,7 +69,7 @@ export async function takeOverFromFrrK8s(
 async function waitForClose(before: ReadonlySet<string>, ports: readonly number[], log: Log): Promise<void> {
   log.info("waiting for frr-k8s to close its BGP sessions", { op: "startup" })
   // One reload ends all of FRR's sessions. The other connections may be those of a CNI.
-  for (const untilMs = performance.now() + maxWaitMs; performance.now() < untilMs; ) {
+  for (const untilMs = performance.now() + maxWaitMs; performance.now() < untilMs;) {
     await sleep(pollMs, undefined, { ref: false })
     if (!before.isSubsetOf(await listConnections(ports))) return
   }

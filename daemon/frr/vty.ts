@@ -30,7 +30,7 @@ export function queryFrr(directory: string, daemon: FrrDaemon, command: string):
     socket.on("error", ({ message }) => end(err(message)))
     socket.on("close", () => end(err(`FRR's ${daemon} closed the connection to ${socketPath}`)))
 
-    socket.on("data", (data) => {
+    socket.on("data", (data: Buffer) => {
       parts.push(data)
       length += data.length
       if (length > maxResponseBytes) return end(err(`the response of ${socketPath} exceeds ${maxResponseBytes} octets`))

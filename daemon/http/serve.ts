@@ -61,12 +61,7 @@ export interface HttpServer {
 }
 
 type HttpRejectionReason =
-  | "connections"
-  | "connections-of-source"
-  | "headers"
-  | "bodies"
-  | "body-late"
-  | RequestQueueRejection
+  "connections" | "connections-of-source" | "headers" | "bodies" | "body-late" | RequestQueueRejection
 
 const rejectionReasons: readonly HttpRejectionReason[] = [
   "connections",

@@ -24,12 +24,7 @@ export const addressConditionType = `${apiGroup}/AddressAssigned`
 const maxMessageLength = 4096
 
 type PoolSelectionReason =
-  | "RequestedAddresses"
-  | "ReservedAddress"
-  | "RequestedPool"
-  | "PinnedPool"
-  | "AutomaticPool"
-  | "KeptAddress"
+  "RequestedAddresses" | "ReservedAddress" | "RequestedPool" | "PinnedPool" | "AutomaticPool" | "KeptAddress"
 
 const ruleText: Readonly<Record<PoolSelectionReason, string>> = {
   RequestedAddresses: assignmentMethodText["requested-addresses"],

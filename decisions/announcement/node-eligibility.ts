@@ -12,12 +12,7 @@ const outOfServiceTaint = "node.kubernetes.io/out-of-service"
 export const drainTaint = `${apiGroup}/drain`
 
 export type IneligibleReason =
-  | "network-unavailable"
-  | "exclude-label"
-  | "out-of-service"
-  | "drain-taint"
-  | "drain-command"
-  | "leaving"
+  "network-unavailable" | "exclude-label" | "out-of-service" | "drain-taint" | "drain-command" | "leaving"
 
 type NodesView = Pick<ClusterView, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving">
 

@@ -92,11 +92,11 @@ const capabilities = { netBindService: 10, netAdmin: 12, netRaw: 13, sysNice: 23
 
 /** Returns the files of the image layer that holds Node.js and its shared libraries. This layer seldom changes. */
 async function buildRuntimeFiles({ architecture }: Platform): Promise<LayerFile[]> {
-  const node = await fetchNpmFiles(project, `node-linux-${nodeArchitecture[architecture]}`, [
-    "bin/node",
-    "LICENSE",
-    "package.json",
-  ])
+  const node = await fetchNpmFiles(
+    path.join(import.meta.dirname, "node"),
+    `node-linux-${nodeArchitecture[architecture]}`,
+    ["bin/node", "LICENSE", "package.json"],
+  )
   const text = (path: string, content: string): LayerFile => ({ path, content: Buffer.from(content) })
   return [
     {

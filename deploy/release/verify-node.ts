@@ -6,7 +6,7 @@ import { hash } from "node:crypto"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { gunzipSync } from "node:zlib"
-import pkg from "../../package.json" with { type: "json" }
+import pkg from "../image/node/package.json" with { type: "json" }
 import { extractFromTar, fetchNpmFiles } from "../image/npm-package.ts"
 
 async function download(location: string): Promise<Buffer> {
@@ -55,7 +55,7 @@ export async function checkNodeFixes(source: string, version: string): Promise<v
 }
 
 if (import.meta.main) {
-  const project = fileURLToPath(new URL("../..", import.meta.url))
+  const project = fileURLToPath(new URL("../image/node", import.meta.url))
   const [source] = process.argv.slice(2)
   if (source === undefined) throw new Error("Name the URL or folder of Node's releases.")
   for (const [name, version] of Object.entries(pkg.optionalDependencies)) {

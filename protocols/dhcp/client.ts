@@ -88,8 +88,7 @@ export type ClientEvent =
   | { readonly kind: "timer" | "link-up" }
 
 export type ClientEffect =
-  | { readonly kind: "send"; readonly message: DhcpMessage }
-  | { readonly kind: "probe"; readonly address: Ip }
+  { readonly kind: "send"; readonly message: DhcpMessage } | { readonly kind: "probe"; readonly address: Ip }
 
 interface Moment {
   readonly nowMs: number

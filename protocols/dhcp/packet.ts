@@ -182,7 +182,7 @@ function decodeMessage(bytes: Uint8Array): Result<DhcpMessage, DhcpError> {
 
 /** Adds the options to `found`. Of a repeated option, the first part is kept. */
 function readOptions(bytes: Uint8Array, found: Map<number, Uint8Array>): DhcpError | undefined {
-  for (let at = 0; at < bytes.length && bytes[at] !== codes.end; ) {
+  for (let at = 0; at < bytes.length && bytes[at] !== codes.end;) {
     const code = bytes[at++] ?? codes.pad
     if (code === codes.pad) continue
     const end = at + 1 + (bytes[at] ?? 0)

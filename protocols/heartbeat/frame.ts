@@ -190,7 +190,7 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
   let address: Ip | undefined
   let message: Decoded | undefined
 
-  for (let at = fixedBytes; at < body.length; ) {
+  for (let at = fixedBytes; at < body.length;) {
     const type = body[at]
     const code = body[at + 1] ?? 0
     const start = at + fieldHeaderBytes

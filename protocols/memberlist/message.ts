@@ -104,14 +104,7 @@ export interface PushPull {
 
 /** The gossip messages that are sent over UDP. */
 export type GossipUdpMessage =
-  | GossipPing
-  | IndirectPing
-  | GossipAck
-  | Nack
-  | SuspectMessage
-  | AliveMessage
-  | DeadMessage
-  | UserMessage
+  GossipPing | IndirectPing | GossipAck | Nack | SuspectMessage | AliveMessage | DeadMessage | UserMessage
 /** The gossip messages that are sent over TCP. */
 export type GossipTcpMessage = GossipPing | GossipAck | StreamError | PushPull | UserMessage
 

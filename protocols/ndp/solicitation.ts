@@ -105,7 +105,7 @@ export function findLinkLayerOption(
   type: number,
 ): Result<Uint8Array | undefined, SolicitationError> {
   let found: Uint8Array | undefined
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = (bytes[at + 1] ?? 0) * 8
     if (length === 0 || at + length > bytes.length) return err({ kind: "option-length", at, actual: length })
     if (bytes[at] === type && length === 8) found ??= bytes.subarray(at + 2, at + 8)

@@ -106,7 +106,7 @@ const optionKinds = { end: 0, padding: 1, mss: 2 }
 
 /** Finds the Maximum Segment Size among a segment's options (RFC 9293 §3.2). */
 function readMss(options: Uint8Array): number | undefined {
-  for (let at = 0; at + 4 <= options.length; ) {
+  for (let at = 0; at + 4 <= options.length;) {
     const [kind, length = 0, high = 0, low = 0] = options.subarray(at, at + 4)
     if (kind === optionKinds.end) break
     if (kind === optionKinds.mss && length === 4) return (high << 8) | low

@@ -248,7 +248,7 @@ async function start(kubeconfig: string) {
 
     /** Waits for two seconds without an API call or a reconcile. */
     async quiet() {
-      for (let was = ""; ; ) {
+      for (let was = ""; ;) {
         reconciles = (await metrics())?.reconciles ?? reconciles
         const now = JSON.stringify([calls(), reconciles])
         if (now === was) return

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { ParsedService } from "../../config/objects.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"

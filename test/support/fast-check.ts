@@ -9,7 +9,7 @@ const maxShrinkMs = 5_000
 
 // Every test file is a process, and most need not pay for loading fast-check.
 if (readFileSync(new URL(ava.meta.file), "utf8").includes('from "fast-check"')) {
-  const { default: fc } = await import("fast-check")
+  const fc = await import("fast-check")
   // Otherwise most generators stop at 10 items, whatever their `maxLength`.
   fc.configureGlobal({ defaultSizeToMaxWhenMaxSpecified: true, seed })
   // The clock starts at the first failure. `interruptAfterTimeLimit` would also cut short a slow test that has not failed.
@@ -20,9 +20,9 @@ if (readFileSync(new URL(ava.meta.file), "utf8").includes('from "fast-check"')) 
       if (hasFailed) deadlineMs = Math.min(deadlineMs, performance.now() + maxShrinkMs)
     }
     return {
-      decorateRun: (run) => (input) => {
+      decorateRun: (run) => (input, context) => {
         if (performance.now() > deadlineMs) return new fc.PreconditionFailure(true)
-        const result = run(input)
+        const result = run(input, context)
         if (result instanceof Promise) void result.then(observe)
         else observe(result)
         return result

@@ -49,7 +49,7 @@ export async function readLayer2Statuses(speakers: readonly Daemon[]): Promise<S
   const silent = new Map<string, string>()
   let isForbidden = false
 
-  for (let from = 0; from < speakers.length; ) {
+  for (let from = 0; from < speakers.length;) {
     // A speaker that is silent, or has not loaded the cluster yet, cannot stand for the others.
     const isCovered = answers.some(({ status }) => status.synced && status.configuration.loaded)
     const batch = speakers.slice(from, isCovered ? undefined : from + maxFullStatuses)

@@ -58,6 +58,7 @@ export async function forwardPort(
   }
 
   socket.addEventListener("close", () => output.end(), { once: true })
+  // @ts-expect-error The types admit only web streams in this pair. Node takes its own too.
   const stream = Duplex.from({ writable: input, readable: output })
   stream.once("close", () => socket.close())
   return ok(stream)

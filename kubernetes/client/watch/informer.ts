@@ -19,8 +19,7 @@ export interface Informer<T> {
 }
 
 export type InformerConnection =
-  | { readonly kind: "connecting" | "connected" }
-  | { readonly kind: "lost"; readonly reason: string }
+  { readonly kind: "connecting" | "connected" } | { readonly kind: "lost"; readonly reason: string }
 
 export interface InformerListener<T> {
   changed?(key: string, value: T | undefined): void

@@ -46,7 +46,7 @@ function streamsIn(capture: Buffer): Uint8Array[] {
 }
 
 function* listFrames(capture: Buffer): Generator<Buffer> {
-  for (let at = pcap.fileHeaderSize; at + pcap.recordHeaderSize <= capture.length; ) {
+  for (let at = pcap.fileHeaderSize; at + pcap.recordHeaderSize <= capture.length;) {
     const start = at + pcap.recordHeaderSize
     at = start + capture.readUInt32LE(at + pcap.capturedLengthAt)
     yield capture.subarray(start, at)

@@ -71,7 +71,15 @@ for (const [architecture, triplet, loader, node] of [
   live(`the image for ${architecture} has what it needs and nothing else`, (t) => {
     const root = roots[architecture]
     const native = `app/node_modules/@koromix/koffi-linux-${node}`
-    const libraries = ["libc.so.6", "libdl.so.2", "libgcc_s.so.1", "libm.so.6", "libpthread.so.0", "libstdc++.so.6"]
+    const libraries = [
+      "libatomic.so.1",
+      "libc.so.6",
+      "libdl.so.2",
+      "libgcc_s.so.1",
+      "libm.so.6",
+      "libpthread.so.0",
+      "libstdc++.so.6",
+    ]
     const parts = /^app\/part-[0-9A-Z]{8}\.mjs$/
     t.deepEqual(
       files(root).filter((file) => !parts.test(file)),
@@ -97,7 +105,7 @@ for (const [architecture, triplet, loader, node] of [
         loader,
         ...libraries.map((library) => `lib/${triplet}/${library}`),
         ...["debian_version", "group", "nsswitch.conf", "os-release", "passwd"].map((file) => `etc/${file}`),
-        ...["libc6", "libgcc-s1", "libstdc++6"].flatMap((name) => [
+        ...["libatomic1", "libc6", "libgcc-s1", "libstdc++6"].flatMap((name) => [
           `usr/share/doc/${name}/copyright`,
           `var/lib/dpkg/status.d/${name}`,
         ]),

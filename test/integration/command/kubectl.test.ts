@@ -107,7 +107,7 @@ function listSent(output: string): readonly unknown[] {
 }
 
 test("files as people save them get kubectl's verdict", (t) => compare(t, savedForms))
-test("examples with a slip get kubectl's verdict", (t) => compare(t, mutateExamples(seed, 120)))
+test("examples with a slip get kubectl's verdict", async (t) => compare(t, await mutateExamples(seed, 120)))
 
 const plan = async (text: string, ...flags: string[]) =>
   troupe(["plan", "--kubeconfig", await getKubeconfig(), "-f", save(text), ...flags]).ended

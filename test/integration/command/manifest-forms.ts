@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { stringify, parse } from "yaml"
 
 // Manifests as people save and mistype them.
@@ -132,7 +132,7 @@ const slips: readonly ((line: string, value: string) => string)[] = [
 ]
 
 /** Returns our resources and Services from the examples, each with a slip in one line. */
-export function mutateExamples(seed: number, count: number): Forms {
+export async function mutateExamples(seed: number, count: number): Promise<Forms> {
   const documents = fs
     .globSync("examples/*.yaml")
     .sort()
@@ -142,6 +142,6 @@ export function mutateExamples(seed: number, count: number): Forms {
   const mutation = fc
     .tuple(fc.constantFrom(...documents), fc.nat(), fc.constantFrom(...slips), fc.constantFrom(...values))
     .map(([lines, at, slip, value]) => lines.map((line, i) => (i === at % lines.length ? slip(line, value) : line)))
-  const texts = fc.sample(fc.noBias(mutation), { seed, numRuns: count }).map((lines) => `${lines.join("\n")}\n`)
+  const texts = (await fc.sample(fc.noBias(mutation), { seed, numRuns: count })).map((lines) => `${lines.join("\n")}\n`)
   return Object.fromEntries(texts.map((text) => [text, text]))
 }

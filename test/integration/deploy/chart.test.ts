@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process"
 import { readFileSync, rmSync } from "node:fs"
 import { fileURLToPath } from "node:url"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { parse } from "yaml"
 import { metallbComponents, findDaemonContainer } from "../../../command/cli/check/installed.ts"
 import { getEffectiveValue, predictSettings, readSettings } from "../../../command/cli/check/metallb/settings.ts"
@@ -147,7 +147,7 @@ test("a default request never exceeds a limit, and never replaces a request", as
   )
 })
 
-test("the chart accepts every address range that the controller accepts, and rejects common typos", (t) => {
+test("the chart accepts every address range that the controller accepts, and rejects common typos", async (t) => {
   const pattern = new RegExp(patterns.properties.initialAddresses.items.pattern)
   const ip = fc.oneof(
     fc.ipV4(),
@@ -156,7 +156,7 @@ test("the chart accepts every address range that the controller accepts, and rej
   )
   const cidr = fc.tuple(ip, fc.nat(130)).map((parts) => parts.join("/"))
   const range = fc.tuple(ip, fc.constantFrom("-", " - "), ip).map((parts) => parts.join(""))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(cidr, range), (text) => !parseAddressRange(text).ok || pattern.test(text)),
     { numRuns: 5_000 },
   )

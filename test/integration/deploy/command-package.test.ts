@@ -18,7 +18,7 @@ const file = `./troupe-command-${version}.tgz`
 async function startRegistry(t: ExecutionContext): Promise<string> {
   async function answer(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
     const [, name = "", isArchive] = /^\/((?:@[a-z\d-]+%2f)?[a-z\d_-]+)(\.tgz)?$/i.exec(request.url ?? "") ?? []
-    if (name === "" || name.startsWith("node-linux")) return void response.writeHead(404).end()
+    if (name === "") return void response.writeHead(404).end()
     const described =
       name === "koffi" ? { name, version: dependencies.koffi } : { name, version: "99.0.0", bin: { troupe: "run" } }
     const files = { "package.json": JSON.stringify(described), run: "#!/bin/sh\necho stranger\n" }

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import { hash } from "node:crypto"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPAdvertisementSpec, BGPPeerSpec } from "../../../config/objects.ts"
 import type { JsonObject } from "../../../common/json.ts"
@@ -34,9 +34,10 @@ export function generateCases(seed: number): readonly PeerCase[] {
     const count = drawCounts.get(field) ?? 0
     drawCounts.set(field, count + 1)
     const round = Math.floor(count / values.length)
-    const roundSeed = seed * 10_000 + [...drawCounts.keys()].indexOf(field) * 100 + round
-    const shuffled = fc.shuffledSubarray(values, { minLength: values.length })
-    return fc.sample(shuffled, { seed: roundSeed, numRuns: 1 })[0]?.[count % values.length] as T
+    const shuffled = values
+      .map((value, i) => ({ value, lot: hash("sha256", `${seed} ${field} ${round} ${i}`) }))
+      .sort((a, b) => a.lot.localeCompare(b.lot))
+    return shuffled[count % values.length]?.value as T
   }
 
   return Array.from({ length: peerCount }, (_, position): PeerCase => {

@@ -80,7 +80,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
     // The allocator may not have started yet.
-    for (const deadline = performance.now() + 60_000; performance.now() < deadline; ) {
+    for (const deadline = performance.now() + 60_000; performance.now() < deadline;) {
       const reply = await system.ask<AllocatorMessage, R>(allocator, make, 10_000)
       if (reply.ok) return reply.value
       await new Promise((resolve) => setImmediate(resolve))

@@ -110,7 +110,7 @@ function forward(socket: Duplex, request: http.IncomingMessage, target: net.Sock
   )
   const port = Buffer.from([0x40, 0x44])
   for (const channel of [0, 1]) socket.write(frame(Buffer.concat([Buffer.from([channel]), port])))
-  target.on("data", (data) => socket.write(frame(Buffer.concat([Buffer.from([0]), data]))))
+  target.on("data", (data: Buffer) => socket.write(frame(Buffer.concat([Buffer.from([0]), data]))))
   target.on("close", () => socket.end(Buffer.from([0x88, 0])))
   // A kubelet reports a refused connection this way.
   target.on("error", ({ message }) => socket.write(frame(Buffer.concat([Buffer.from([1]), Buffer.from(message)]))))

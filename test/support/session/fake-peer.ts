@@ -63,7 +63,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
     let rest: Uint8Array = new Uint8Array(0)
     socket.on("error", () => {})
     socket.on("close", () => (connection.ended = true))
-    socket.on("data", (bytes) => {
+    socket.on("data", (bytes: Buffer) => {
       connection.bytes += bytes.length
       const frames = takeFrames(rest, bytes)
       rest = frames.rest

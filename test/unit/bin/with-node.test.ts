@@ -1,13 +1,12 @@
 import { spawnSync } from "node:child_process"
 import test from "ava"
 
-test("an old Node on a platform without a packaged one prints which version to install", (t) => {
-  const pretend = `Object.defineProperty(process, "platform", { value: "darwin" });
-    Object.defineProperty(process.versions, "node", { value: "20.1.0" })`
+test("an old Node prints which version to install", (t) => {
+  const pretend = `Object.defineProperty(process.versions, "node", { value: "24.24.0" })`
   const args = ["--import", `data:text/javascript,${encodeURIComponent(pretend)}`, "bin/troupe.mjs"]
   t.like(spawnSync(process.execPath, args, { encoding: "utf8" }), {
     status: 1,
-    stderr: "Troupe needs Node 24.12 or newer, but this is Node 20.1.0. Install it from https://nodejs.org.\n",
+    stderr: "Troupe needs Node 26 or newer, but this is Node 24.24.0. Install it from https://nodejs.org.\n",
   })
 })
 

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { compileConfiguration } from "../../../config/compile.ts"
 import type { ConfigResources } from "../../../config/objects.ts"
 import { bgpModes } from "../../../config/bgp-modes.ts"
@@ -107,7 +107,7 @@ const specs = fc.record({
   bfdProfiles: named(fields({ detectMultiplier: number, receiveInterval: number, echoMode: flag, minimumTtl: number })),
 })
 
-test("compile never throws, and every error names an object", (t) => {
+test("compile never throws, and every error names an object", async (t) => {
   const property = fc.property(
     specs,
     fc.constantFrom(...bgpModes),
@@ -118,7 +118,7 @@ test("compile never throws, and every error names an object", (t) => {
       return result.ok || result.error.every(({ object, text }) => object.kind.length * text.length > 0)
     },
   )
-  t.notThrows(() => fc.assert(property, { numRuns: isNightly ? 2_000 : 150 }))
+  await t.notThrowsAsync(fc.assert(property, { numRuns: isNightly ? 2_000 : 150 }))
 })
 
 test("a wrong type is an error with its path, and null means absent", (t) => {

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { parseAddressRange, parsePools } from "../../../config/pools.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
 import { type Prefix, prefixContains } from "../../../protocols/prefix.ts"
@@ -24,8 +24,8 @@ function compareAll(texts: readonly string[]): readonly string[] {
   })
 }
 
-test("sorting finds the same overlaps as comparing all CIDRs", (t) => {
-  fc.assert(
+test("sorting finds the same overlaps as comparing all CIDRs", async (t) => {
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 12 }), (texts) => {
       const errors: ValidationError[] = []
       parsePools(

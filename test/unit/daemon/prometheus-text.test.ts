@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import Registry from "prom-client/lib/registry.js"
 import type { MetricsExporter } from "../../../daemon/metrics/exporter.ts"
 import { scrape } from "../../support/scrape.ts"
@@ -64,7 +64,7 @@ test("a scrape with the cache of earlier ones has the same text as one without",
     label: fc.constantFrom("ip", "ip", "ip", "peer"),
   })
   await fc.assert(
-    fc.asyncProperty(fc.array(edit, { minLength: 3 }), async (edits) => {
+    fc.property(fc.array(edit, { minLength: 3 }), async (edits) => {
       const cache = {}
       const samples = Array.from({ length: 120 }, (_, i): readonly [readonly string[], number] => [[`${i}`], 1])
       const histogram = { bounds: [1], counts: [0, 0], sum: 0 }

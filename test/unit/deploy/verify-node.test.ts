@@ -2,7 +2,7 @@ import { hash } from "node:crypto"
 import fs from "node:fs"
 import { gzipSync } from "node:zlib"
 import test from "ava"
-import pkg from "../../../package.json" with { type: "json" }
+import pkg from "../../../deploy/image/node/package.json" with { type: "json" }
 import { buildLayerTar } from "../../../deploy/image/layer.ts"
 import { checkNodeFixes, verifyNode } from "../../../deploy/release/verify-node.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"

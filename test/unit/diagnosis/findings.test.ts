@@ -1,6 +1,6 @@
 // `status`, `diagnose`, `top` and the page give one account of the same cluster.
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import type { ClusterState } from "../../../command/admin/health/cluster-state.ts"
 import { selectServices } from "../../../command/admin/connect/select-services.ts"
@@ -119,7 +119,7 @@ test("a healthy cluster has no finding, and each fault gives one", (t) => {
   }
 })
 
-test("every finding on a Service's path is in its diagnosis, and the page lists the same findings", (t) => {
+test("every finding on a Service's path is in its diagnosis, and the page lists the same findings", async (t) => {
   const anyFault = fc.tuple(fc.constantFrom(...Object.values(faults)), fc.constantFrom(...nodes))
   const property = fc.property(fc.array(anyFault, { minLength: 1, maxLength: 5 }), (chosen) => {
     const objects = [...healthy, ...chosen.map(([build, at]) => build(at))]
@@ -133,7 +133,7 @@ test("every finding on a Service's path is in its diagnosis, and the page lists 
       findings.map(({ message }) => message.toLowerCase()),
     )
   })
-  fc.assert(property, { numRuns: isNightly ? 60 : 3 })
+  await fc.assert(property, { numRuns: isNightly ? 60 : 3 })
 })
 
 test("a fault of another node or peer is no warning, and a fault of the announcing node is more than one", (t) => {

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { combineAttempts, isDiagnosisConclusive } from "../../../diagnosis/attempts.ts"
 import { countConnections, planWatchers } from "../../../diagnosis/connections.ts"
 import { planProbes } from "../../../diagnosis/plan.ts"
@@ -765,7 +765,7 @@ for (const [name, objects, anyNetwork] of [
   ["layer 2", layer2, anySegment],
   ["BGP", routed, anyRouted],
 ] as const)
-  test(`${name}: removing observations never gives "works" or another certain cause`, (t) => {
+  test(`${name}: removing observations never gives "works" or another certain cause`, async (t) => {
     const states = new Set<string>()
     const anyKnown = fc.constantFrom(knownOf(objects), knownOf(objects, "203.0.113.2"))
     const property = fc.property(
@@ -797,7 +797,7 @@ for (const [name, objects, anyNetwork] of [
       },
     )
 
-    fc.assert(property, { numRuns: isNightly ? 400 : 25 })
+    await fc.assert(property, { numRuns: isNightly ? 400 : 25 })
     t.true(["works", "certain", "probable"].every((state) => states.has(state)))
   })
 
@@ -836,7 +836,7 @@ for (const [name, objects, anyNetwork] of [
   ["layer 2", layer2, anySegment],
   ["BGP", routed, anyRouted],
 ] as const)
-  test(`${name}: weaker evidence never contradicts stronger evidence`, (t) => {
+  test(`${name}: weaker evidence never contradicts stronger evidence`, async (t) => {
     const known = knownOf(objects)
     const isDead = (input: DiagnosisInput) =>
       /web does not answer at [\d.]+(:| from (this|client 192))/.test(diagnose(input).line)
@@ -853,7 +853,7 @@ for (const [name, objects, anyNetwork] of [
       if (tests.every(({ result }) => result === "passed") && state !== "works") return false
       return diagnose(withClient(input, network, silent, seen)).state === "broken"
     })
-    t.notThrows(() => fc.assert(property, { numRuns: isNightly ? 200 : 30 }))
+    await t.notThrowsAsync(fc.assert(property, { numRuns: isNightly ? 200 : 30 }))
   })
 
 test("a client's connection leaves another next hop or endpoint that fails as a partial fault", (t) => {

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   decodeAddress,
   decodeLink,
@@ -118,8 +118,8 @@ test("a dump request is a whole message, and an error is a negated errno", (t) =
   t.is(readNetlinkError(view([0xff, 0xff, 0xff, 0xff])), -1)
 })
 
-test("decoding arbitrary bytes never throws", (t) => {
-  fc.assert(
+test("decoding arbitrary bytes never throws", async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       for (const { body } of splitNetlinkMessages(bytes)) {
         decodeLink(body)

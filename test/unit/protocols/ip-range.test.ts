@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import ipaddr from "ipaddr.js"
 import { parseAddressRange } from "../../../config/pools.ts"
 import { getPrefixBounds, getShortestLength, listPrefixes } from "../../../protocols/ip-range.ts"
@@ -10,8 +10,8 @@ const ip = (family: IpFamily): fc.Arbitrary<Ip> =>
   fc.bigInt({ min: 0n, max: (1n << BigInt(getAddressBits(family))) - 1n }).map((number) => ipFromNumber(number, family))
 const anyIp = fc.oneof(ip("ipv4"), ip("ipv6"))
 
-test("text, bytes and number of an address agree with ipaddr.js", (t) => {
-  fc.assert(
+test("text, bytes and number of an address agree with ipaddr.js", async (t) => {
+  await fc.assert(
     fc.property(anyIp, (address) => {
       const oracle = ipaddr.parse(address)
       t.deepEqual([...ipToBytes(address)], oracle.toByteArray())
@@ -29,8 +29,8 @@ test("arbitrary text parses exactly like a strict address in ipaddr.js", (t) => 
   t.is(parseIp("FC00:0:0:0:0:0:0:1"), "fc00::1" as Ip)
 })
 
-test("prefix containment agrees with ipaddr.js", (t) => {
-  fc.assert(
+test("prefix containment agrees with ipaddr.js", async (t) => {
+  await fc.assert(
     fc.property(anyIp, anyIp, fc.nat(128), (a, b, n) => {
       const family: IpFamily = a.includes(":") ? "ipv6" : "ipv4"
       const prefix = toEnclosingPrefix(a, n % (getAddressBits(family) + 1))
@@ -43,8 +43,8 @@ test("prefix containment agrees with ipaddr.js", (t) => {
   )
 })
 
-test("a range converts to the minimal sorted list of blocks that covers it exactly", (t) => {
-  fc.assert(
+test("a range converts to the minimal sorted list of blocks that covers it exactly", async (t) => {
+  await fc.assert(
     fc.property(
       fc.constantFrom<IpFamily>("ipv4", "ipv6"),
       fc.bigInt(0n, 0xffff_ffffn),

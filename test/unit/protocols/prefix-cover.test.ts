@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { parsePrefix, type Prefix } from "../../../protocols/prefix.ts"
 import { aggregatePrefixes } from "../../../protocols/prefix-cover.ts"
 
@@ -27,7 +27,7 @@ for (const [input, want] of [
 ] as const)
   test(`${input.join(" ")} is ${want.join(" ")}`, (t) => t.deepEqual(covered(...input), [...want]))
 
-test("the cover has exactly the same addresses and no more prefixes", (t) => {
+test("the cover has exactly the same addresses and no more prefixes", async (t) => {
   const small = fc
     .tuple(fc.nat(255), fc.integer({ min: 26, max: 32 }))
     .map(([a, length]) => prefix(`10.0.0.${a}/${length}`))
@@ -39,7 +39,7 @@ test("the cover has exactly the same addresses and no more prefixes", (t) => {
     }
     return [...all].sort((a, b) => a - b)
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(small, { maxLength: 40 }), (input) => {
       const made = aggregatePrefixes(input)
       t.deepEqual(addresses(made), addresses(input))

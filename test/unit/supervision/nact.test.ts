@@ -5,8 +5,7 @@ import type { ActorRef } from "../../../supervision/reference.ts"
 import { simulated, start } from "../../support/supervision/harness.ts"
 
 type CounterMessage =
-  | { readonly kind: "add"; readonly by: number }
-  | { readonly kind: "get"; readonly replyTo: ActorRef<number> }
+  { readonly kind: "add"; readonly by: number } | { readonly kind: "get"; readonly replyTo: ActorRef<number> }
 
 const counter: Actor<undefined, number, CounterMessage> = {
   kind: "counter",

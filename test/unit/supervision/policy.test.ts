@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { SupervisionPolicy } from "../../../supervision/actor.ts"
 import {
   defaultPolicy,
@@ -86,8 +86,8 @@ test("the back-off doubles up to its maximum and starts over after a quiet perio
   t.deepEqual(quiet(undefined, 10_000), [started(["a"], 80, 4)])
 })
 
-test("jitter stays within its share, and neither input nor children are changed", (t) => {
-  fc.assert(
+test("jitter stays within its share, and neither input nor children are changed", async (t) => {
+  await fc.assert(
     fc.property(fc.nat(0xffffffff), fc.nat(12), (draw, failures) => {
       const before = supervisor({ backoff: { minMs: 10, maxMs: 1_000, jitter: 0.25 } }, { a: { failures }, b: {} })
       const copy = structuredClone(before)

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { PacketSocket } from "../../../common/host-network.ts"
 import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
@@ -331,7 +331,7 @@ function running(node: ActorTreeNode): string[] {
 
 test("after any crashes, each child runs exactly once, and stop leaves no actor", async (t) => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       plans,
       fc.array(fc.tuple(fc.nat(200), fc.nat(1_000), fc.constantFrom("crash", "late", "kill")), { maxLength: 20 }),
       fc.nat(),

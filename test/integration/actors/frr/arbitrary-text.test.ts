@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import ava from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbors.ts"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -94,9 +94,9 @@ const tokensPerLine = (peer: DesiredBgpPeer): readonly number[] =>
     .split(/[\n\r\u2028]/)
     .map((line) => line.split(/\s/).length)
 
-ava("no BGPPeer field can inject a line or a token into frr.conf", (t) => {
+ava("no BGPPeer field can inject a line or a token into frr.conf", async (t) => {
   let version = 0
-  fc.assert(
+  await fc.assert(
     fc.property(anyPeer, (peer) => {
       const { configuration, skippedPeers } = buildFrrConfiguration([peer])
       t.is(configuration.routers.length, skippedPeers.size === 0 ? 1 : 0)
@@ -109,12 +109,12 @@ ava("no BGPPeer field can inject a line or a token into frr.conf", (t) => {
   t.true(version > 100, `${version} configurations were rendered`)
 })
 
-requires("vtysh")("FRR accepts every generated file", (t) => {
+requires("vtysh")("FRR accepts every generated file", async (t) => {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   t.teardown(() => rmSync(directory, { recursive: true }))
   const file = path.join(directory, "frr.conf")
   const logLevels = ["debugging", "informational", "warnings", "error", "emergencies"]
-  const remaining = fc.sample(anyPeer, 300 * logLevels.length)
+  const remaining = await fc.sample(anyPeer, { numRuns: 300 * logLevels.length })
   for (const logLevel of logLevels) {
     const peers = remaining.splice(0, 300)
     const { configuration, skippedPeers } = buildFrrConfiguration(peers)

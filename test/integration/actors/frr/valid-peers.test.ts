@@ -1,7 +1,7 @@
 // A line that FRR refuses fails each later reload. Many refusals depend on other lines, so only a running bgpd can tell.
 import { spawnSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbors.ts"
 import { selectDesiredPeers } from "../../../../actors/peers/sessions.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -48,7 +48,7 @@ requires(frrSidecar)("a running FRR accepts each BGPPeer that the check accepts,
     spawnSync("vtysh", ["--vty_socket", site.frrDirectory, ...args], { encoding: "utf8" })
 
   let accepted = 0
-  for (const { at, remote, hops, ...fields } of fc.sample(anyPeer, isNightly ? 2_000 : 250)) {
+  for (const { at, remote, hops, ...fields } of await fc.sample(anyPeer, { numRuns: isNightly ? 2_000 : 250 })) {
     // Nothing routes to these addresses in the node's namespace.
     const peerAddress = { ipv4: "198.51.100.9", ipv6: "2001:db8:9::9", "link-local": "fe80::9", interface: undefined }[
       at

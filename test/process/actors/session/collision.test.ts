@@ -34,7 +34,7 @@ function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Ca
   let ended = false
   socket.on("error", () => {})
   socket.on("close", () => (ended = true))
-  socket.on("data", (bytes) => {
+  socket.on("data", (bytes: Buffer) => {
     const frames = takeFrames(rest, bytes)
     rest = frames.rest
     for (const frame of frames.messages) {

@@ -224,7 +224,7 @@ const exchange = (node: Node, hex: string) =>
   new Promise<string>((resolve) => {
     const socket = net.connect({ port: node.port(), host: "127.0.0.1", allowHalfOpen: true })
     const chunks: Buffer[] = []
-    socket.on("data", (chunk) => chunks.push(chunk))
+    socket.on("data", (chunk: Buffer) => chunks.push(chunk))
     socket.on("error", () => undefined)
     socket.on("close", () => resolve(Buffer.concat(chunks).toString("latin1")))
     socket.on("end", () => socket.end())

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { planChanges } from "../../../../command/admin/planning/plan.ts"
 import type { Manifest } from "../../../../command/admin/manifests/parse.ts"
 import type { JsonObject } from "../../../../common/json.ts"
@@ -165,7 +165,7 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
   let invalid = 0
   let compared = 0
   await fc.assert(
-    fc.asyncProperty(arbitraryCase, async ({ pools, services, changes }) => {
+    fc.property(arbitraryCase, async ({ pools, services, changes }) => {
       const cluster = await plannedCluster()
       const applied: Change[] = []
       const inForce = new Map<string, Pool>(pools.map((one) => [one.metadata.name, one]))

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { Socket } from "node:net"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { stringifyExactJson, parseExactJson } from "../../../../common/exact-json.ts"
@@ -126,8 +126,8 @@ test("a deleted pool is skipped, a recreated or edited one is written again, and
   t.is(counters()["assignedIPv4"], 78)
 })
 
-test("integers survive a JSON round trip exactly", (t) => {
-  fc.assert(
+test("integers survive a JSON round trip exactly", async (t) => {
+  await fc.assert(
     fc.property(
       fc.bigInt({ min: -(2n ** 63n), max: huge }),
       fc.double({ noNaN: true }),

@@ -1,5 +1,5 @@
 import anyTest, { type ExecutionContext } from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { createLister } from "../../../../kubernetes/webhooks/existing.ts"
 import { type WebhookResponse, createWebhookHandler } from "../../../../kubernetes/webhooks/handler.ts"
 import { computeReviewLimits } from "../../../../kubernetes/webhooks/review-queue.ts"
@@ -292,7 +292,7 @@ test("arbitrary requests get a response and never throw", async (t) => {
   )
 
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...paths), bodies, async (path, body) => {
+    fc.property(fc.constantFrom(...paths), bodies, async (path, body) => {
       const answer = await answering.handle({ method: "POST", path, contentType: "application/json", body })
       t.true(answer !== undefined && [200, 400].includes(answer.status))
     }),

@@ -141,7 +141,7 @@ async function buildForeignSecret() {
       new x509.SubjectKeyIdentifierExtension("ab".repeat(20)),
     ],
   })
-  const key = String(KeyObject.from(keys.privateKey).export({ type: "pkcs1", format: "pem" }))
+  const key = KeyObject.from(keys.privateKey).export({ type: "pkcs1", format: "pem" })
   const data = { "ca.crt": btoa(ca.toString("pem")), "ca.key": btoa(key) }
   return { apiVersion: "v1", kind: "Secret", metadata: { name: secretName, namespace: ours }, data }
 }

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { configMap, configMaps, type Line, server, type WatchStream } from "../../../support/api-server/client.ts"
 import { isNightly } from "../../../support/requires.ts"
 
@@ -47,7 +47,7 @@ test("every watcher converges to the listed state", async (t) => {
   const open = (selector: string, version: string) =>
     http.watch(`${configMaps}?allowWatchBookmarks=true&labelSelector=${selector}&resourceVersion=${version}`)
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
       const watchers: Watcher[] = []
       for (const selector of ["", "l%3Dx", "l%21%3Dx"]) {
         watchers.push({ selector, state: new Map(), version: "0", watchStream: await open(selector, "0"), seen: 0 })

@@ -1,6 +1,6 @@
 import { connect } from "node:net"
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { configMap, configMaps, definition, server, service, services } from "../../../support/api-server/client.ts"
 import { isNightly } from "../../../support/requires.ts"
 
@@ -286,7 +286,7 @@ test("any JSON for any write gets a client error or works", async (t) => {
   const full = json.object.map((body) => ({ apiVersion: "v1", kind: "Service", ...(body as object) }))
 
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...targets), fc.oneof(json.any, full), async ([method, path, type], body) => {
+    fc.property(fc.constantFrom(...targets), fc.oneof(json.any, full), async ([method, path, type], body) => {
       const { status, body: answer } = await http.send(method, path, JSON.stringify(body), { "content-type": type })
       t.true(status < 500, `${method} ${path} ${JSON.stringify(body)}: ${JSON.stringify(answer)}`)
     }),

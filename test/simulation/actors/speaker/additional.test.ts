@@ -40,7 +40,7 @@ for (const [title, before, during, after] of [
     const first = await readOwners(it)
     await show(it, ...during)
     const second = await readOwners(it)
-    t.deepEqual(Object.keys(second).sort(), during.toSorted())
+    t.deepEqual(Object.keys(second).sort(), during.map(String).sort())
     t.like(second, first)
     await show(it, ...after)
     t.deepEqual(await readOwners(it), Object.fromEntries(after.map((address) => [address, second[address]])))

@@ -92,7 +92,7 @@ test("a summary of the status has the same verdicts, or the same announcements",
 test("each page of the status is below 100 KB with 1,000 speakers, and the pages list each Service once", async (t) => {
   const speaker = await started(100, 1000)
   const keys: string[] = []
-  for (let from: string | undefined = ""; from !== undefined; ) {
+  for (let from: string | undefined = ""; from !== undefined;) {
     const page = await speaker.status({ continue: from })
     t.true(JSON.stringify(page).length < 100_000)
     keys.push(...page.services.map(({ key }) => key))

@@ -1,7 +1,7 @@
 // Compares the past that the dashboard draws with what a client saw, during random faults of whole speakers.
 import assert from "node:assert/strict"
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { reconstructState } from "../../../../actors/history/historical-state.ts"
 import { historyActor, historyRef } from "../../../../actors/history/history.ts"
@@ -65,7 +65,7 @@ const calmSteps = 3_000 / stepMs
 
 for (const fault of ["power loss", "crash", "upgrade", "pause", "dead switch port", "cut link"])
   test(`through the fault "${fault}", the timeline has each address where the client found it, and each move once`, async (t) => {
-    const property = fc.asyncProperty(fc.nat(), fc.nat(2), async (seed, victim) => {
+    const property = fc.property(fc.nat(), fc.nat(2), async (seed, victim) => {
       const { hosts, start, watch, faults, entries, samples } = startRecording(seed)
       for (const host of hosts) start(host)
       await watch(8_000)
@@ -95,7 +95,5 @@ for (const fault of ["power loss", "crash", "upgrade", "pause", "dead switch por
         assert.deepEqual(told, turns, `${address} was on ${turns.join()}: ${story.join("\n")}`)
       }
     })
-    await t.notThrowsAsync(
-      fc.assert(property, { numRuns: isNightly ? 30 : 3, endOnFailure: true, includeErrorInReport: true }),
-    )
+    await t.notThrowsAsync(fc.assert(property, { numRuns: isNightly ? 30 : 3, endOnFailure: true }))
   })

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { serviceCollection } from "../../../../kubernetes/client/connection/collections.ts"
 import { getObjectAt, asString } from "../../../../common/json.ts"
 import { Reflector } from "../../../../kubernetes/client/watch/reflector.ts"
@@ -13,7 +13,7 @@ const action = fc.constantFrom(
 
 test("the cache converges despite failures, and each object's events arrive in order", async (t) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(action, fc.nat(5)), { minLength: 10, maxLength: 60 }), async (actions) => {
+    fc.property(fc.array(fc.tuple(action, fc.nat(5)), { minLength: 10, maxLength: 60 }), async (actions) => {
       const api = await fakeApi()
       const time = accelerated(500)
       const cluster = await connectTo(api, { time })

@@ -1,6 +1,6 @@
 module troupe.dev/frr-k8s
 
-go 1.25.0
+go 1.27.0
 
 require github.com/metallb/frr-k8s v0.0.25
 

@@ -1,6 +1,6 @@
 module troupe.dev/test/peers/memberlist
 
-go 1.22
+go 1.27.0
 
 require github.com/hashicorp/memberlist v0.5.1
 

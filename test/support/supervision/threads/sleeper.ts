@@ -5,8 +5,7 @@ import type { ActorRef } from "../../../../supervision/reference.ts"
 import { serveThread } from "../../../../supervision/thread.ts"
 
 export type SleeperMessage =
-  | { readonly kind: "after"; readonly ms: number; readonly replyTo: ActorRef<number> }
-  | { readonly kind: "throw" }
+  { readonly kind: "after"; readonly ms: number; readonly replyTo: ActorRef<number> } | { readonly kind: "throw" }
 
 /** Blocks in a system call like the layer 2 thread, so Node's own timers are late here. */
 const sleeper: Actor<undefined, undefined, SleeperMessage> = {

@@ -65,7 +65,7 @@ const root: Actor<WorkerConfig, { sum: number; slow: boolean }, WorkerMessage> =
         spin(message.ms)
         return state
       case "compute":
-        for (const start = process.cpuUsage(); sumCpuMs(process.cpuUsage(start)) < message.ms; );
+        for (const start = process.cpuUsage(); sumCpuMs(process.cpuUsage(start)) < message.ms;);
         return state
       case "late-throw":
         setTimeout(() => {

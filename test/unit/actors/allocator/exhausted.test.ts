@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { createAllocatorState } from "../../../../actors/allocator/allocator-state.ts"
 import {
   findCachedRefusal,
@@ -161,7 +161,7 @@ async function isIdle({ api, metrics, explain }: RunningController): Promise<boo
 }
 
 test("the cache of exhausted pools does not change any assignment", async (t) => {
-  const property = fc.asyncProperty(fc.array(step, { minLength: 40, maxLength: 60 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 40, maxLength: 60 }), async (steps) => {
     const running = startController(pools)
     const { api, system, addresses } = running
     const uncached = new AllocationSimulator({ loadBalancerClass: "", namespace: "metallb-system", objects: noRecords })

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { aggregateSourceRoutes, pickAddressInPrefix } from "../../../../actors/probe/sources.ts"
 import { type Prefix, parsePrefix, prefixContains } from "../../../../protocols/prefix.ts"
 
@@ -15,8 +15,8 @@ const few = fc.uniqueArray(
   { selector: ({ text }) => text, maxLength: 12 },
 )
 
-test("an example lies in its own prefix and in none of the narrower ones", (t) => {
-  fc.assert(
+test("an example lies in its own prefix and in none of the narrower ones", async (t) => {
+  await fc.assert(
     fc.property(few, (all) => {
       for (const one of all) {
         const example = pickAddressInPrefix(one, all)
@@ -33,7 +33,7 @@ test("an example lies in its own prefix and in none of the narrower ones", (t) =
   t.is(String(pickAddressInPrefix(prefix("10.9.0.0/24"), [], new Set(["10.9.0.1", "10.9.0.2"]))), "10.9.0.3")
 })
 
-test("condensing the sources keeps the result for every client", (t) => {
+test("condensing the sources keeps the result for every client", async (t) => {
   const sources = fc.tuple(few, fc.array(fc.boolean(), { minLength: 12, maxLength: 12 })).map(([all, accepted]) =>
     all.map(({ text }, i) => ({
       prefix: text,
@@ -46,7 +46,7 @@ test("condensing the sources keeps the result for every client", (t) => {
     const [longestMatch] = found.toSorted((a, b) => prefix(b.prefix).length - prefix(a.prefix).length)
     return longestMatch && `${longestMatch.accepted} ${longestMatch.returnInterface}`
   }
-  fc.assert(
+  await fc.assert(
     fc.property(sources, few, (list, clients) =>
       clients.every((client) => resultOf(list, client) === resultOf(aggregateSourceRoutes(list), client)),
     ),

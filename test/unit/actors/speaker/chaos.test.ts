@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { decideService } from "../../../../decisions/announcement/service.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
 import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../../../config/objects.ts"
@@ -133,7 +133,7 @@ test("the threads converge after any crashes, and an unchanged Service never fla
   const numRuns = isNightly ? 200 : 40
   let updates = 0
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(action, { minLength: 10, maxLength: 80 }),
       fc.option(fc.nat(), { nil: undefined }),
       async (actions, seed) => {

@@ -1,6 +1,6 @@
 // Node meta must round-trip and fit 512 bytes for any input.
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { decodeNodeMeta, encodeNodeMeta, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { isNightly } from "../../../support/requires.ts"
@@ -69,11 +69,11 @@ test("a later version is read without its unknown sections, and a truncated sect
   t.deepEqual(decodeNodeMeta(head), { version: 2, macs: [mac] })
 })
 
-test("decoding arbitrary bytes never throws", (t) => {
+test("decoding arbitrary bytes never throws", async (t) => {
   const bytes = fc
     .tuple(fc.constantFrom(1, 2, 3), fc.uint8Array({ maxLength: 509 }))
     .map(([version, rest]) => Uint8Array.from([0x54, 0x72, version, ...rest]))
-  t.notThrows(() =>
+  await t.notThrowsAsync(
     fc.assert(
       fc.property(bytes, (meta) => void decodeNodeMeta(meta)),
       { numRuns: isNightly ? 5000 : 500 },
@@ -81,7 +81,7 @@ test("decoding arbitrary bytes never throws", (t) => {
   )
 })
 
-test("any node meta that fits survives a round trip", (t) => {
+test("any node meta that fits survives a round trip", async (t) => {
   const nodeMeta = fc.record({
     version: fc.constant(1),
     macs: fc.array(fc.constantFrom(mac, "02:00:00:00:00:0b"), { maxLength: 8 }),
@@ -96,7 +96,7 @@ test("any node meta that fits survives a round trip", (t) => {
       complete: fc.boolean(),
     }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(nodeMeta, (input) => {
       t.deepEqual(decodeNodeMeta(encodeNodeMeta(input)), JSON.parse(JSON.stringify(input)))
     }),

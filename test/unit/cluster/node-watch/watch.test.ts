@@ -41,7 +41,7 @@ function start({ self = "a", nodes = names, down = new Set<string>() } = {}) {
     /** Runs the rounds that begin within `forMs`. */
     run(forMs: number) {
       const results = []
-      for (const endMs = nowMs + forMs; nowMs + next.inMs <= endMs; ) results.push(probe())
+      for (const endMs = nowMs + forMs; nowMs + next.inMs <= endMs;) results.push(probe())
       const rounds = results.map(({ round }) => round)
       const reports = results.flatMap(({ report }) => report ?? [])
       const silent = new Set(reports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))

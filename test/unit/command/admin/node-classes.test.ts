@@ -1,6 +1,6 @@
 // The commands decide once for each class of nodes, and plan only what a change can reach. Both must give what the long way gives.
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { parseClusterObjects } from "../../../../command/admin/manifests/parse-objects.ts"
 import {
   compileActiveConfig,
@@ -77,7 +77,7 @@ const services = fc.tuple(
 
 const cluster = fc.tuple(configuration, services, fc.tuple(...names.map(buildNode))).map((parts) => parts.flat())
 
-test("each node gets the verdict that its own speaker would reach", (t) => {
+test("each node gets the verdict that its own speaker would reach", async (t) => {
   const check = fc.property(cluster, (objects) => {
     const parsed = parseClusterObjects(set(...objects), installNamespace)
     const active = compileActiveConfig(parsed, installNamespace)
@@ -98,10 +98,10 @@ test("each node gets the verdict that its own speaker would reach", (t) => {
       }
     }
   })
-  fc.assert(check, { numRuns: 60 })
+  await fc.assert(check, { numRuns: 60 })
 })
 
-test("an election by shortlist has the winner of the whole one", (t) => {
+test("an election by shortlist has the winner of the whole one", async (t) => {
   const more = fc.tuple(...Array.from({ length: 14 }, (_, i) => buildNode(`m${i}`)))
   let elected = 0
   const check = fc.property(cluster, more, fc.boolean(), (objects, others, hasGossip) => {
@@ -118,11 +118,11 @@ test("an election by shortlist has the winner of the whole one", (t) => {
       if (whole.layer2 !== undefined) elected++
     }
   })
-  fc.assert(check, { numRuns: 100 })
+  await fc.assert(check, { numRuns: 100 })
   t.true(elected > 0)
 })
 
-test("a plan lists the same Services if it has to look at all of them", (t) => {
+test("a plan lists the same Services if it has to look at all of them", async (t) => {
   // This kind could affect any Service, and this object affects none.
   const unused = manifest(resource("BFDProfile", "unused"))
   let listed = 0
@@ -134,6 +134,6 @@ test("a plan lists the same Services if it has to look at all of them", (t) => {
     t.deepEqual(planChanges(present, [...manifests, unused], options).services, near)
     listed += near.length
   })
-  fc.assert(check, { numRuns: 100 })
+  await fc.assert(check, { numRuns: 100 })
   t.true(listed > 0)
 })

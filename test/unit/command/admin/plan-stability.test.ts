@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { poolAnnotation } from "../../../../decisions/allocation/request.ts"
 import { AllocationSimulator } from "../../../../command/admin/planning/allocation.ts"
 import { planChanges } from "../../../../command/admin/planning/plan.ts"
@@ -26,7 +26,7 @@ const held = (allocation: AllocationSimulator) =>
  * A controller also reconciles a Service after each write to it. A plan is correct only if these extra reconciles
  * change nothing, in any order.
  */
-test("a planned state is stable under further reconciles and a controller restart", (t) => {
+test("a planned state is stable under further reconciles and a controller restart", async (t) => {
   const simulation = { loadBalancerClass: "", namespace: options.installNamespace }
   const step = fc.oneof({ weight: 4, arbitrary: arbitraryService }, { weight: 1, arbitrary: arbitraryPools })
   const isService = (one: ParsedService | PoolSpecs): one is ParsedService => typeof one["resourceVersion"] === "string"
@@ -71,7 +71,7 @@ test("a planned state is stable under further reconciles and a controller restar
   }
 
   const shuffled = fc.shuffledSubarray(serviceKeys, { minLength: serviceKeys.length })
-  fc.assert(fc.property(arbitraryPools, fc.array(step, { minLength: 3, maxLength: 10 }), shuffled, run), {
+  await fc.assert(fc.property(arbitraryPools, fc.array(step, { minLength: 3, maxLength: 10 }), shuffled, run), {
     numRuns: isNightly ? 500 : 30,
   })
 })

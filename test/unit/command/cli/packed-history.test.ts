@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { mergeHistories, type SourcedHistoryEntry } from "../../../../actors/history/merge.ts"
 import { markStandIns } from "../../../../actors/history/stand-ins.ts"
@@ -21,14 +21,14 @@ const leads = (atMs: number, index = 0): HistoryEntry => ({
   protocol: "layer2",
 })
 
-test("packed histories merge into the same order, also with equal times and hand-overs", (t) => {
+test("packed histories merge into the same order, also with equal times and hand-overs", async (t) => {
   const entry = fc
     .tuple(fc.nat(2_000), fc.nat(3), fc.boolean())
     .map(
       ([atMs, to, isElection]): HistoryEntry =>
         isElection ? leads(atMs) : { atMs, type: "handed-over", ips: ["10.0.0.0"], to: `node-${to}` },
     )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(entry, { maxLength: 250, size: "max" }), { maxLength: 5 }), (lists) => {
       const responses = lists.map((entries, i) => respond(`node-${i}`, entries))
       t.is(JSON.stringify([...mergePacked(responses.map(packHistory))]), JSON.stringify(mergeHistories(responses)))

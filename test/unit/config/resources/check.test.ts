@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { validateTypes, validateSchema } from "../../../../config/resources/check.ts"
 import {
   enumSchema,
@@ -76,13 +76,13 @@ for (const [schema, good, bad, rule] of [
     t.true(validateTypes<unknown>(schema, bad, "spec").ok)
   })
 
-test("validation never throws, and is idempotent", (t) => {
+test("validation never throws, and is idempotent", async (t) => {
   const field = objectSchema(
     "",
     { a: stringSchema(), b: arraySchema(stringMapSchema()), ["__proto__"]: integerSchema() },
     ["a"],
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.anything(), fc.constantFrom<TypedSchema>(field, ...Object.values(specSchemas)), (value, schema) => {
       const read = validateSchema(schema, value, "spec")
       if (read.ok) t.deepEqual(validateSchema(schema, read.value, "spec"), read)

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import { checkPoolAccess } from "../../../../decisions/allocation/compatibility.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
@@ -33,7 +33,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 25 },
 )
 
-test("for any changes, the table matches the reference, valid addresses are kept, and one reconcile converges", (t) => {
+test("for any changes, the table matches the reference, valid addresses are kept, and one reconcile converges", async (t) => {
   const run = (first: Parameters<typeof poolsOf>[0], sequence: readonly Step[]) => {
     const table = new AllocationTable(poolsOf(first))
     const naive = new ReferenceTable(poolsOf(first))
@@ -90,7 +90,7 @@ test("for any changes, the table matches the reference, valid addresses are kept
       }
   }
 
-  fc.assert(fc.property(arbitraryPools, steps, run), { numRuns: isNightly ? 400 : 40 })
+  await fc.assert(fc.property(arbitraryPools, steps, run), { numRuns: isNightly ? 400 : 40 })
 })
 
 const statuses = [
@@ -107,7 +107,7 @@ const statuses = [
 ]
 const arbitraryStatus = fc.constantFrom(...statuses).map((text) => holding(...text.split(" ").filter(Boolean)))
 
-test("for any status, one reconcile converges and a restart changes nothing", (t) => {
+test("for any status, one reconcile converges and a restart changes nothing", async (t) => {
   const run = (specs: Parameters<typeof poolsOf>[0], others: readonly ParsedService[], one: ParsedService) => {
     const table = new AllocationTable(poolsOf(specs))
     for (const other of others) if (other.key !== one.key) decideAllocation(other, table)
@@ -131,7 +131,7 @@ test("for any status, one reconcile converges and a restart changes nothing", (t
     return next
   }
   const one = fc.tuple(arbitraryService, arbitraryStatus).map(([facts, status]) => ({ ...facts, ...status }))
-  fc.assert(fc.property(arbitraryPools, fc.array(arbitraryService, { maxLength: 2 }), one, run), {
+  await fc.assert(fc.property(arbitraryPools, fc.array(arbitraryService, { maxLength: 2 }), one, run), {
     numRuns: isNightly ? 5_000 : 200,
   })
 })
@@ -158,9 +158,9 @@ function keepable(facts: ParsedService, naive: ReferenceTable): boolean {
   )
 }
 
-test("FreeAddressIndex returns the lowest free address after any sequence of changes", (t) => {
+test("FreeAddressIndex returns the lowest free address after any sequence of changes", async (t) => {
   const operation = fc.record({ number: fc.bigInt(10n, 30n), take: fc.boolean() })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 80 }), (operations) => {
       const usable = (n: bigint) => n % 7n !== 0n
       const space = new FreeAddressIndex(10n, 30n, usable)

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import {
   addressConditionType,
@@ -135,7 +135,7 @@ for (const [name, { pools = both, before = [], facts, reported }] of Object.entr
     t.false(again.hasChanged && web.type === "LoadBalancer")
   })
 
-test("the condition names the rule that chose the pool", (t) => {
+test("the condition names the rule that chose the pool", async (t) => {
   const rules: Partial<Record<AssignmentMethod, string>> = {
     "requested-addresses": "RequestedAddresses",
     "requested-pool": "RequestedPool",
@@ -155,7 +155,7 @@ test("the condition names the rule that chose the pool", (t) => {
   const spec = fc.record({ autoAssign: fc.boolean(), serviceAllocation: allocation })
   const requestFields = fc.constantFrom({}, requests("address-pool", "p0"), requests("loadBalancerIPs", "10.0.1.1"))
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(spec, { maxLength: 3 }), requestFields, fc.boolean(), (specs, overrides, labelled) => {
       const named = specs.map(({ autoAssign, serviceAllocation }, i) => [
         `p${i}`,

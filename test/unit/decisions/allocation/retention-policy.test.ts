@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { ParsedService } from "../../../../config/objects.ts"
 import type { Pool } from "../../../../config/snapshot.ts"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
@@ -72,7 +72,7 @@ const records = fc.uniqueArray(
 
 const getRank = (pool: Pool | undefined) => pool && (pool.allocation?.priority ?? "open")
 
-test("retention and other Services' external IPs change neither the rank of the pool nor the families", (t) => {
+test("retention and other Services' external IPs change neither the rank of the pool nor the families", async (t) => {
   const some = fc.uniqueArray(address, { maxLength: 8 })
   const seen = { restored: 0, steered: 0 }
   const property = fc.property(poolSet, subject, records, some, some, (pools, web, stored, taken, externalIPs) => {
@@ -100,6 +100,6 @@ test("retention and other Services' external IPs change neither the rank of the 
     return describe(plain) === describe(actual)
   })
   const numRuns = isNightly ? 3_000 : 600
-  fc.assert(property, { numRuns })
+  await fc.assert(property, { numRuns })
   t.true(seen.restored > numRuns / 100 && seen.steered > numRuns / 20, JSON.stringify(seen))
 })

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { TombstoneMap } from "../../../../decisions/allocation/tombstone-map.ts"
 
 const key = fc.oneof(fc.constantFrom("a", "b"), fc.nat({ max: 300 }).map(String))
@@ -8,7 +8,7 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant("delete" as const), key }),
 )
 
-test("behaves like a Map for any sequence of operations", (t) => {
+test("behaves like a Map for any sequence of operations", async (t) => {
   const property = fc.property(fc.array(step, { maxLength: 1_000 }), (steps) => {
     const sticky = new TombstoneMap<string, string>()
     const map = new Map<string, string>()
@@ -26,7 +26,7 @@ test("behaves like a Map for any sequence of operations", (t) => {
       [...map.values()],
     )
   })
-  t.notThrows(() => fc.assert(property, { numRuns: 50 }))
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 50 }))
 })
 
 test("accepts new keys after all keys were deleted twice", (t) => {

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 
@@ -80,8 +80,8 @@ test("an address is hashed in its canonical text", (t) => {
 const names = fc.uniqueArray(fc.stringMatching(/^[a-z][a-z0-9-]{0,12}$/), { minLength: 1, maxLength: 12 })
 const address = fc.nat({ max: 255 }).map((last) => ip(`192.0.2.${last}`))
 
-test("the ranking is independent of the input order, and removing a loser moves nothing", (t) => {
-  fc.assert(
+test("the ranking is independent of the input order, and removing a loser moves nothing", async (t) => {
+  await fc.assert(
     fc.property(names, address, fc.nat(), (nodes, vip, pick) => {
       const order = rankCandidates(nodes, vip, () => 0).map(({ node }) => node)
       t.deepEqual(
@@ -99,8 +99,8 @@ test("the ranking is independent of the input order, and removing a loser moves 
   )
 })
 
-test("a further candidate moves the address only to itself", (t) => {
-  fc.assert(
+test("a further candidate moves the address only to itself", async (t) => {
+  await fc.assert(
     fc.property(names, address, (nodes, vip) => {
       const [added, ...before] = nodes
       if (added === undefined || before.length === 0) return

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideLayer2, type Layer2Decision } from "../../../../decisions/announcement/layer2.ts"
@@ -364,9 +364,9 @@ const advertisement = fc.record({
   serviceSelectors: fc.constantFrom([], web, db),
 })
 
-test("speakers with the same facts elect exactly one leader, or none without candidates", (t) => {
+test("speakers with the same facts elect exactly one leader, or none without candidates", async (t) => {
   let led = 0
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(advertisement, { maxLength: 4 }),
       some,

@@ -1,6 +1,6 @@
 // Tests the `spread` function. It must be balanced, deterministic and move few addresses.
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type SpreadPolicyAddress, distributeAddresses } from "../../../../decisions/announcement/spread.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/announcer/objects.ts"
@@ -25,8 +25,8 @@ const gap = (counts: readonly number[]): number => Math.max(...counts) - Math.mi
 
 const size = { nodes: fc.integer({ min: 1, max: 9 }), count: fc.integer({ min: 0, max: 60 }) }
 
-test("no two nodes differ by more than one, with any of them dead", (t) => {
-  fc.assert(
+test("no two nodes differ by more than one, with any of them dead", async (t) => {
+  await fc.assert(
     fc.property(size.nodes, size.count, fc.nat(), (n, count, pick) => {
       const nodes = nodesUpTo(n)
       const able = nodes.filter((_, i) => ((pick >> i) & 1) === 0)
@@ -38,8 +38,8 @@ test("no two nodes differ by more than one, with any of them dead", (t) => {
   )
 })
 
-test("the order of the facts has no effect", (t) => {
-  fc.assert(
+test("the order of the facts has no effect", async (t) => {
+  await fc.assert(
     fc.property(size.nodes, size.count, (n, count) => {
       const entries = addresses(count).map((address) => entry(address, nodesUpTo(n)))
       t.deepEqual(holders(entries.toReversed()), new Map([...holders(entries)].toReversed()))
@@ -47,8 +47,8 @@ test("the order of the facts has no effect", (t) => {
   )
 })
 
-test("a removed node moves only its own addresses, each to its second candidate", (t) => {
-  fc.assert(
+test("a removed node moves only its own addresses, each to its second candidate", async (t) => {
+  await fc.assert(
     fc.property(fc.integer({ min: 2, max: 9 }), size.count, fc.nat(), (n, count, pick) => {
       const nodes = nodesUpTo(n)
       const gone = nodes[pick % n] ?? ""

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { err } from "../../../../common/result.ts"
 import { toResponseFailure, toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
 import { getObjectAt } from "../../../../common/json.ts"
@@ -75,7 +75,7 @@ test("despite failures, no write is allowed that was decided after a takeover, a
   let starts = 0
   let losses = 0
   await fc.assert(
-    fc.asyncProperty(fc.integer(), fc.integer({ min: 2, max: 5 }), async (seed, count) => {
+    fc.property(fc.integer(), fc.integer({ min: 2, max: 5 }), async (seed, count) => {
       const simulation = new LeaseSimulation(seed)
       const all = Array.from({ length: count }, (_, i) => candidate(simulation, `c${i}`))
       const usurpers: string[] = []

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { parseNamespace, parseNode, parseSpeakerPod } from "../../../../kubernetes/client/watch/parse/cluster.ts"
 import { parseEndpointSlice } from "../../../../kubernetes/client/watch/parse/endpoints.ts"
 import { parseResource } from "../../../../kubernetes/client/watch/parse/resource.ts"
@@ -153,7 +153,7 @@ test("a Node's facts have its labels, internal addresses and network availabilit
   t.is(parseSpeakerPod({ metadata: { name: "speaker-x" }, status: { phase: "Pending" } }), undefined)
 })
 
-test("malformed objects never throw", (t) => {
+test("malformed objects never throw", async (t) => {
   const branch = fc.object({
     key: fc.constantFrom(
       "metadata",
@@ -171,7 +171,7 @@ test("malformed objects never throw", (t) => {
     ),
     maxDepth: 5,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(branch, (object) => {
       const value = isObject(object) ? object : {}
       for (const translate of [parseService, parseEndpointSlice, parseNode, parseNamespace, parseSpeakerPod])

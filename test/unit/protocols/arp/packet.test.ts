@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   type ArpError,
   type ArpPacket,
@@ -100,7 +100,7 @@ for (const [name, at, value, error] of wrong) {
 const macs = fc.uint8Array({ minLength: 6, maxLength: 6 })
 const ips = fc.uint8Array({ minLength: 4, maxLength: 4 }).map((four) => ipFromBytes(four) as Ip)
 
-test("encoding and decoding round-trip", (t) => {
+test("encoding and decoding round-trip", async (t) => {
   const packets = fc.record({
     operation: fc.nat(0xffff),
     senderMac: macs,
@@ -108,11 +108,13 @@ test("encoding and decoding round-trip", (t) => {
     targetMac: macs,
     targetIp: ips,
   })
-  fc.assert(fc.property(packets, (packet) => t.deepEqual(decodeArp(encodeArp(packet)), { ok: true, value: packet })))
+  await fc.assert(
+    fc.property(packets, (packet) => t.deepEqual(decodeArp(encodeArp(packet)), { ok: true, value: packet })),
+  )
 })
 
-test("decoding arbitrary bytes never throws", (t) => {
-  fc.assert(
+test("decoding arbitrary bytes never throws", async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (any) => {
       const frame = decodeFrame(any)
       if (frame.ok) decodeArp(frame.value.payload)

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { buildGratuitousArpFrames } from "../../../../protocols/arp/gratuitous.ts"
 import { buildArpFrame, decodeArp, arpOperations } from "../../../../protocols/arp/packet.ts"
 import { type ArpVerdict, respondToArp } from "../../../../protocols/arp/respond.ts"
@@ -129,13 +129,13 @@ test("a frame with another EtherType is dropped", (t) => {
   t.deepEqual(respondToArp(frame, ours, answers), { decision: "drop", reason: "ether-type", actual: 0x8100 })
 })
 
-test("arbitrary bytes never throw, and only announced addresses get a reply", (t) => {
+test("arbitrary bytes never throw, and only announced addresses get a reply", async (t) => {
   const start = Array.from(request("10.9.0.2").subarray(0, 22))
   const frames = fc.oneof(
     fc.uint8Array({ maxLength: 80 }),
     fc.uint8Array({ maxLength: 40 }).map((rest) => Uint8Array.from([...start, ...rest])),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(frames, (frame) => {
       const verdict = respondToArp(frame, ours, answers)
       return verdict.decision === "drop" || verdict.target === "10.9.0.2"

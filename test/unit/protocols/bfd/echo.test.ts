@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type EchoPath, encodeEcho, decodeBfdFrame } from "../../../../protocols/bfd/echo.ts"
 import { encodeBfdPacket } from "../../../../protocols/bfd/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -77,13 +77,13 @@ test("the peer's MAC is learned only from control packets that were not forwarde
   t.is(decodeBfdFrame(frame), undefined)
 })
 
-test("decoding arbitrary bytes never throws", (t) => {
+test("decoding arbitrary bytes never throws", async (t) => {
   const nearly = fc.uint8Array({ minLength: 42, maxLength: 120 }).map((bytes) => {
     bytes.set(encodeEcho(path, echo).subarray(0, 38))
     bytes[14] = 0x40 | ((bytes[41] ?? 0) & 0x0f)
     return bytes
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 120 }), nearly), (bytes) => {
       decodeBfdFrame(bytes)
     }),

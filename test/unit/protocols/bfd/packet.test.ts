@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   type BfdDecodeError,
   decodeBfdPacket,
@@ -109,7 +109,7 @@ test("trailing bytes are ignored", (t) => {
   t.deepEqual(decodeBfdPacket(Uint8Array.from([...encodeBfdPacket(down), 1, 2, 3])), { ok: true, value: down })
 })
 
-test("decoding never throws, and a decoded packet encodes to the same bytes", (t) => {
+test("decoding never throws, and a decoded packet encodes to the same bytes", async (t) => {
   const sound = fc.uint8Array({ minLength: packetLength, maxLength: 64 }).map((bytes) => {
     bytes[0] = 0x20 | ((bytes[0] ?? 0) & 0x1f)
     bytes[1] = (bytes[1] ?? 0) & 0xfa
@@ -118,7 +118,7 @@ test("decoding never throws, and a decoded packet encodes to the same bytes", (t
   })
   const nearly = fc.oneof(fc.uint8Array({ maxLength: 64 }), sound)
   let decoded = 0
-  fc.assert(
+  await fc.assert(
     fc.property(nearly, (bytes) => {
       const packet = decodeBfdPacket(bytes)
       if (!packet.ok) return

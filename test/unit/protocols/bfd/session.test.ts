@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { BfdPacket, BfdState } from "../../../../protocols/bfd/packet.ts"
 import {
   type BfdEffect,
@@ -311,7 +311,7 @@ test("after echo mode is re-enabled, an Echo packet must return before their abs
   )
 })
 
-test("for any events, one transmit timer runs unless the RFC forbids packets, and the values stay in range", (t) => {
+test("for any events, one transmit timer runs unless the RFC forbids packets, and the values stay in range", async (t) => {
   const anyPacket = fc
     .record({
       state: fc.constantFrom<BfdState>("admin-down", "down", "init", "up"),
@@ -349,7 +349,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
     fc.nat(5).map((sequence): BfdEvent => ({ kind: "echo-received", sequence })),
   )
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyEvent, { maxLength: 40 }), fc.nat(full), (events, random) => {
       let session = started()
       const running = new Set<string>(["transmit"])

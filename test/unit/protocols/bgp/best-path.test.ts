@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { selectBestPaths, type PathCandidate } from "../../../../protocols/bgp/best-path.ts"
 import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -53,7 +53,7 @@ for (const [rule, candidates, want] of [
     t.deepEqual(names, want)
   })
 
-test("the result does not depend on the order of the paths", (t) => {
+test("the result does not depend on the order of the paths", async (t) => {
   const candidate = fc.record({
     peer: fc.constantFrom("a", "b", "c", "d"),
     route: fc.record({
@@ -65,7 +65,7 @@ test("the result does not depend on the order of the paths", (t) => {
     isExternal: fc.boolean(),
   })
   const some = fc.uniqueArray(candidate, { selector: ({ peer }) => peer })
-  fc.assert(
+  await fc.assert(
     fc.property(
       some.chain((all) => fc.tuple(fc.constant(all), fc.shuffledSubarray(all, { minLength: all.length }))),
       ([all, other]) => {

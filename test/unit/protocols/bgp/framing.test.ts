@@ -1,13 +1,13 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { FrameReader, takeFrames } from "../../../../protocols/bgp/framing.ts"
 import { hex, metallb, recorded, toHex } from "./goldens.ts"
 
 const messages = [...metallb, ...recorded].map((golden) => golden.hex)
 const stream = hex(messages.join(""))
 
-test("a stream gives the same messages for any chunking", (t) => {
-  fc.assert(
+test("a stream gives the same messages for any chunking", async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 200 }), (sizes) => {
       const found: string[] = []
       const read: string[] = []

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describeCapability } from "../../../../protocols/bgp/capability-text.ts"
 import { takeFrames } from "../../../../protocols/bgp/framing.ts"
 import { acceptOpen } from "../../../../protocols/bgp/negotiation.ts"
@@ -60,13 +60,13 @@ const framed = (type: number, body: Uint8Array): Uint8Array => {
   return bytes
 }
 
-test("decoding arbitrary bytes never throws", (t) => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 5000 }), fc.boolean(), survives))
+test("decoding arbitrary bytes never throws", async (t) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 5000 }), fc.boolean(), survives))
   t.pass()
 })
 
-test("decoding an arbitrary body after a valid header never throws", (t) => {
-  fc.assert(
+test("decoding an arbitrary body after a valid header never throws", async (t) => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 6 }),
       fc.uint8Array({ maxLength: maxBgpMessageLength - bgpHeaderLength }),
@@ -141,7 +141,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
     const message = chosen ?? mutations.next()
 
     connection.open = true
-    for (let at = 0; connection.open && at < message.length; ) {
+    for (let at = 0; connection.open && at < message.length;) {
       const size = 1 + mutations.below(message.length)
       const frames = takeFrames(rest, message.subarray(at, at + size))
       at += size

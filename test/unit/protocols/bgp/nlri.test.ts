@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   parseCanonicalIpv4Prefix,
   decodeNlri,
@@ -15,7 +15,7 @@ import { isNightly } from "../../../support/requires.ts"
 const someNumber = fc.nat({ max: 0xffff_ffff })
 const someLength = fc.integer({ min: 0, max: 32 })
 
-test("the fast parser agrees with the strict one on canonical text and on near misses", (t) => {
+test("the fast parser agrees with the strict one on canonical text and on near misses", async (t) => {
   const octet = fc.oneof(fc.nat({ max: 300 }).map(String), fc.constantFrom("00", "01", "", "1e2", " 1", "-1"))
   const text = fc.oneof(
     fc
@@ -26,7 +26,7 @@ test("the fast parser agrees with the strict one on canonical text and on near m
       .map(([a, b, c, d, length]) => `${a}.${b}.${c}.${d}/${length}`),
     fc.string(),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(text, (one) => {
       const strict = parsePrefix(one)
       const want = strict !== undefined && strict.text === one && strict.family === "ipv4" ? strict : undefined
@@ -36,8 +36,8 @@ test("the fast parser agrees with the strict one on canonical text and on near m
   )
 })
 
-test("RFC 4271 §4.3: a prefix round-trips with the minimum number of octets", (t) => {
-  fc.assert(
+test("RFC 4271 §4.3: a prefix round-trips with the minimum number of octets", async (t) => {
+  await fc.assert(
     fc.property(someNumber, someLength, (n, length) => {
       const prefix = toEnclosingPrefix(ipFromNumber(BigInt(n), "ipv4"), length)
       const bytes = new Uint8Array(getNlriLength(prefix) + 1).fill(0xa5)

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { getMaxAttributesLength, packUpdates, packWithdrawals } from "../../../../protocols/bgp/pack.ts"
 import {
   decodeBgpMessage,
@@ -38,8 +38,8 @@ test("10,000 host routes with one set of attributes take 13 UPDATEs, all but the
   t.true(packed.slice(0, -1).every(({ bytes }) => bytes.length > maxBgpMessageLength - 5))
 })
 
-test("every prefix is advertised once, in valid messages of at most 4096 octets", (t) => {
-  fc.assert(
+test("every prefix is advertised once, in valid messages of at most 4096 octets", async (t) => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat({ max: 0xffff_ffff }), fc.integer({ min: 0, max: 32 })), { maxLength: 3000 }),
       fc.integer({ min: 0, max: 900 }),
@@ -121,9 +121,9 @@ test("IPv6: packing is equivalent to encoding one UPDATE, and the routes come fi
   t.is(toHex(withdrawn?.bytes ?? hex("")), toHex(encodeBgpMessage(update, context)))
 })
 
-test("every IPv6 prefix is advertised and withdrawn once, in valid messages within the size limit", (t) => {
+test("every IPv6 prefix is advertised and withdrawn once, in valid messages within the size limit", async (t) => {
   const { origin, asPath } = attributes
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.bigInt({ min: 0n, max: 2n ** 128n - 1n }), fc.integer({ min: 0, max: 128 })), {
         maxLength: 600,

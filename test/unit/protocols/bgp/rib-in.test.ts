@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { matchesPrefixFilter, parsePrefixFilter, type PrefixFilter } from "../../../../protocols/bgp/import-filter.ts"
 import { decodeBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import {
@@ -222,13 +222,13 @@ test("a malformed UPDATE withdraws its routes (RFC 7606)", (t) => {
   t.is(rib.rejected.malformed, 1)
 })
 
-test("no UPDATE bypasses the prefix limit or the filter", (t) => {
+test("no UPDATE bypasses the prefix limit or the filter", async (t) => {
   const anyPrefix = fc
     .tuple(fc.ipV4(), fc.integer({ min: 0, max: 32 }))
     .map(([address, length]) => prefix(`${address}/${length}`))
   const some = fc.array(anyPrefix, { maxLength: 30 })
   const policy = { accept: [range("0.0.0.0/1+")], maximum: 5 }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(some, some), { maxLength: 8 }), (updates) => {
       const rib = createAdjRibIn()
       for (const [nlri, withdrawn] of updates) importUpdate(rib, { ...update([]), nlri, withdrawn }, policy, context)

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { decodeBgpMessage, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
 import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import {
@@ -139,7 +139,7 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
   )
 })
 
-test("comparing whole groups gives the same result as comparing each prefix", (t) => {
+test("comparing whole groups gives the same result as comparing each prefix", async (t) => {
   const numRuns = isNightly ? 2_000 : 400
   // The hosts are many, because groups that share a prefix are never compared as a whole.
   const someGroup = (communities: readonly string[]) =>
@@ -151,7 +151,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
   const someSet = fc.tuple(someGroup(["1:1"]), someGroup(["1:2"]), someGroup([]))
 
   let quick = 0
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(someSet, { minLength: 2, maxLength: 6 }),
       fc.constantFrom<RibOutContext["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "family-disabled" }),
@@ -184,13 +184,13 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
   t.true(quick > numRuns / 4, `${quick} times`)
 })
 
-test("the single-group fast path matches the table for unsorted, duplicate and empty prefixes", (t) => {
+test("the single-group fast path matches the table for unsorted, duplicate and empty prefixes", async (t) => {
   const someHosts = fc.array(fc.integer({ min: 1, max: 12 }), { maxLength: 12 })
   const group = (hosts: readonly number[], sort: boolean): RibOutGroup => {
     const prefixes = hosts.map((host) => (host === 7 ? "no prefix" : `10.0.0.${host}/32`))
     return { localPref: 1, communities: ["1:1"], prefixes: sort ? [...new Set(prefixes)].sort() : prefixes }
   }
-  fc.assert(
+  await fc.assert(
     fc.property(someHosts, someHosts, fc.boolean(), (before, after, sort) => {
       const sent = new Map(before.map((host) => [`10.0.0.${host}/32`, host % 2 === 0 ? "1 1:1" : "another"]))
       const one = group(after, sort)
@@ -210,12 +210,12 @@ test("the single-group fast path matches the table for unsorted, duplicate and e
   )
 })
 
-test("after any sequence of desired sets, the peer has exactly the last one", (t) => {
+test("after any sequence of desired sets, the peer has exactly the last one", async (t) => {
   const someRoute = fc
     .tuple(fc.integer({ min: 0, max: 20 }), fc.integer({ min: 0, max: 2 }), fc.subarray(["1:1", "1:2", "2:1"]))
     .map(([host, localPref, communities]) => route(`10.0.0.${host}/32`, localPref, communities))
   const someSet = fc.uniqueArray(someRoute, { selector: ({ prefixes }) => prefixes[0] })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(someSet, { minLength: 1, maxLength: 5 }), (sets) => {
       const sent = new Map<string, string>()
       for (const set of sets) send(set, sent, ibgp)

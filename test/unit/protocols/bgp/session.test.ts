@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { toProtocolFailure, createNotification } from "../../../../protocols/bgp/notification.ts"
 import { buildOpenMessage, findCapability } from "../../../../protocols/bgp/open.ts"
 import {
@@ -513,8 +513,8 @@ test("a stopped session stays down until it is started again", (t) => {
   t.is(run([{ kind: "start" }], stopped)[0].state, "connect")
 })
 
-test("for any events, there is at most one connection, none leaks, and the session can recover", (t) => {
-  fc.assert(
+test("for any events, there is at most one connection, none leaks, and the session can recover", async (t) => {
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom(...everyEvent), { maxLength: 60 }),
       fc.nat({ max: full }),

@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { createHash } from "node:crypto"
 import { decrypt, encrypt, deriveMetallbKey } from "../../../../protocols/memberlist/encryption.ts"
 import { lzwCompress, lzwDecompress } from "../../../../protocols/memberlist/lzw.ts"
@@ -143,8 +143,8 @@ for (const [length, packedLength, hash] of [
   })
 }
 
-test("lzw: arbitrary bytes round-trip", (t) => {
-  fc.assert(
+test("lzw: arbitrary bytes round-trip", async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12_000 }), fc.constantFrom(1, 2, 4, 256), (input, alphabet) => {
       const narrow = input.map((byte) => byte % alphabet)
       const back = lzwDecompress(lzwCompress(narrow), narrow.length)
@@ -252,7 +252,7 @@ for (const { id, body: wire, accepted, fields } of vectors.decoderLeniency) {
   })
 }
 
-test("arbitrary bytes give a packet or an error", (t) => {
+test("arbitrary bytes give a packet or an error", async (t) => {
   const key = deriveMetallbKey(Buffer.from("secret"))
   const known = golden.messages.map((row) => bytes(row.hex))
   const corrupted = fc
@@ -265,7 +265,7 @@ test("arbitrary bytes give a packet or an error", (t) => {
   const headed = fc
     .tuple(fc.constantFrom(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 244), fc.uint8Array({ maxLength: 600 }))
     .map(([type, rest]) => Uint8Array.of(type, ...rest))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 600 }), headed, corrupted), (wire) => {
       for (const input of [wire, encodeCompressed(wire), encodeWithChecksum(encodeCompound([wire, wire]))]) {
         for (const security of [plainSecurity, { label: new Uint8Array(), keys: [key], acceptsPlaintext: true }]) {
@@ -295,7 +295,7 @@ test("the nesting depth is limited", (t) => {
   t.deepEqual(result, { ok: false, error: { kind: "nested-too-deep" } })
 })
 
-test("every message round-trips with arbitrary field values", (t) => {
+test("every message round-trips with arbitrary field values", async (t) => {
   const u32 = fc.integer({ min: 0, max: 0xffff_ffff })
   const port = fc.nat(65_535)
   const raw = fc.option(fc.uint8Array({ maxLength: 300 }), { nil: undefined })
@@ -331,7 +331,7 @@ test("every message round-trips with arbitrary field values", (t) => {
     fc.record({ kind: fc.constant("user" as const), payload: fc.uint8Array({ maxLength: 300 }) }),
   )
 
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(any, { minLength: 1, maxLength: 20 }),
       fc.boolean(),

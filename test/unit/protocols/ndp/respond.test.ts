@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { ResponderTable } from "../../../../protocols/ethernet/answers.ts"
 import { buildUnsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
 import { computeIcmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
@@ -126,8 +126,8 @@ for (const [name, frame, mac, answers, verdict] of drops) {
   test(`dropped with a reason: ${name}`, (t) => t.deepEqual(respondToNdp(frame, mac, answers), verdict))
 }
 
-test("arbitrary bytes never throw", (t) => {
-  fc.assert(
+test("arbitrary bytes never throw", async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 120 }), (frame) => {
       respondToNdp(frame, ours, here)
     }),

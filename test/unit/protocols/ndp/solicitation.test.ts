@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { computeIcmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
 import { toMulticastMac, getSolicitedNodeGroup } from "../../../../protocols/ndp/groups.ts"
 import {
@@ -122,12 +122,12 @@ test("any single flipped bit in the message is rejected", (t) => {
   }
 })
 
-test("arbitrary bytes give a solicitation or an error", (t) => {
+test("arbitrary bytes give a solicitation or an error", async (t) => {
   const valid = packetIn(captured.solicitation)
   const damaged = fc
     .array(fc.tuple(fc.nat(valid.length - 1), fc.nat(255)), { maxLength: 6 })
     .map((changes) => changed(Object.fromEntries(changes)))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 120 }), damaged), (packet) => {
       decodeSolicitation(packet)
     }),

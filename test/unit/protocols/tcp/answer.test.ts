@@ -1,5 +1,5 @@
 import test from "ava"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { computeInternetChecksum } from "../../../../protocols/checksum.ts"
 import { encodeFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
 import { type Ip, ipFromBytes, ipToBytes } from "../../../../protocols/ip.ts"
@@ -45,8 +45,8 @@ const syn = (over: Partial<TcpSegment> = {}): TcpSegment => ({
   ...over,
 })
 
-test("a segment round-trips with valid checksums", (t) => {
-  fc.assert(
+test("a segment round-trips with valid checksums", async (t) => {
+  await fc.assert(
     fc.property(segments, (segment) => {
       const frame = buildTcpFrame(them, us, segment)
       const answer = decodeProbeResponse(frame)
@@ -60,12 +60,12 @@ test("a segment round-trips with valid checksums", (t) => {
   )
 })
 
-test("arbitrary bytes never throw, and a truncated frame is an error", (t) => {
-  fc.assert(
+test("arbitrary bytes never throw, and a truncated frame is an error", async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 120 }), (bytes) => typeof decodeProbeResponse(bytes).ok === "boolean"),
   )
   const etherType = fc.constantFrom(etherTypes.ipv4, etherTypes.ipv6)
-  fc.assert(
+  await fc.assert(
     fc.property(etherType, fc.uint8Array({ maxLength: 120 }), (type, payload) => {
       payload[0] = type === etherTypes.ipv4 ? 0x45 : 0x60
       const frame = encodeFrame({ destination: us, source: them, etherType: type, payload })
