@@ -29,9 +29,13 @@ export function applyJsonPatch(target: unknown, patch: unknown): unknown {
 }
 
 function applyOperation(document: unknown, operation: Operation): unknown {
-  const apply = (step: Operation) => jsonPatch.applyOperation(document, step, true).newDocument
   const read = (pointer: string): unknown => jsonPatch.getValueByPointer(document, pointer)
   const readParent = (pointer: string) => read(pointer.slice(0, pointer.lastIndexOf("/")))
+  // Unlike the library, kube-apiserver takes an index with leading zeros.
+  const trim = (pointer: string) =>
+    /\/0\d+$/.test(pointer) && Array.isArray(readParent(pointer)) ? pointer.replace(/\/0+(?=\d+$)/, "/") : pointer
+  const apply = (step: Operation) =>
+    jsonPatch.applyOperation(document, { ...step, path: trim(step.path) }, true).newDocument
 
   const { path } = operation
   // The library takes an empty or huge index for 0, and reads an array's `length`.

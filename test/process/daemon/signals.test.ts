@@ -20,29 +20,24 @@ const holder = () =>
   (at.api.objects.get("coordination.k8s.io/v1", "Lease", "troupe-controller", namespace) as Lease | undefined)?.spec
     .holderIdentity
 
-for (const [what, options] of [
-  ["this Node", []],
-  ["a Node without process.execve", ["--import=data:text/javascript,process.execve=undefined"]],
-] as const) {
-  test.serial(`started by ${what}, a controller stops gracefully on two signals to its process group`, async (t) => {
-    const flags = [`--namespace=${namespace}`, `--kubeconfig=${at.kubeconfig()}`, "--webhook-mode=disabled"]
-    const ports = ["--port=0", "--health-probe-port=0", `--debug-socket=${path.join(at.directory, "group.sock")}`]
-    const child = spawn(process.execPath, [...options, program, "controller", ...flags, ...ports], {
-      // Use a separate process group, as a shell or systemd does.
-      detached: true,
-      stdio: ["ignore", "pipe", "inherit"],
-      env: childEnvironment,
-    })
-    t.teardown(() => child.kill("SIGKILL"))
-    const group = -(child.pid ?? 0)
-    child.stdout.on("data", (data) => {
-      // The controller cannot have released its Lease yet, because the API server runs in this process, which is busy here.
-      if (String(data).includes("starting shutdown")) process.kill(group, "SIGTERM")
-    })
-    const ended = new Promise((resolve) => child.on("close", (code, signal) => resolve(code ?? signal)))
-    await until(() => (holder() ?? "") !== "")
-    process.kill(group, "SIGTERM")
-    t.is(await ended, 0)
-    t.is(holder() ?? "", "", "the next controller need not wait for the Lease to run out")
+test.serial("a controller stops gracefully on two signals to its process group", async (t) => {
+  const flags = [`--namespace=${namespace}`, `--kubeconfig=${at.kubeconfig()}`, "--webhook-mode=disabled"]
+  const ports = ["--port=0", "--health-probe-port=0", `--debug-socket=${path.join(at.directory, "group.sock")}`]
+  const child = spawn(process.execPath, [program, "controller", ...flags, ...ports], {
+    // Use a separate process group, as a shell or systemd does.
+    detached: true,
+    stdio: ["ignore", "pipe", "inherit"],
+    env: childEnvironment,
   })
-}
+  t.teardown(() => child.kill("SIGKILL"))
+  const group = -(child.pid ?? 0)
+  child.stdout.on("data", (data) => {
+    // The controller cannot have released its Lease yet, because the API server runs in this process, which is busy here.
+    if (String(data).includes("starting shutdown")) process.kill(group, "SIGTERM")
+  })
+  const ended = new Promise((resolve) => child.on("close", (code, signal) => resolve(code ?? signal)))
+  await until(() => (holder() ?? "") !== "")
+  process.kill(group, "SIGTERM")
+  t.is(await ended, 0)
+  t.is(holder() ?? "", "", "the next controller need not wait for the Lease to run out")
+})

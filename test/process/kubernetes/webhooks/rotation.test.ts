@@ -164,8 +164,8 @@ test("certificates that fail our own check are not stored, and the log says why"
   const { server, rotate, secret, log } = await start(t)
   const foreign = await buildForeignSecret()
   server.objects.create(foreign)
-  // A certificate holds only names in ASCII, so no CA can issue one that matches.
-  const { served } = await rotate(undefined, "ü.svc")
+  // No certificate matches the empty name.
+  const { served } = await rotate(undefined, "")
   await until(() => log.lines.some((line) => line.includes("writing the webhook certificates failed")), "an error")
   t.regex(log.lines.join(), /CA cannot issue a valid certificate.*not valid for the DNS name/)
   t.deepEqual(secret()?.["data"], foreign.data)
