@@ -36,6 +36,8 @@ export interface KeyboardShortcut {
 }
 
 const redrawDelayMs = 100
+/** A frame is followed by a pause of this many times its duration, because the lab's API server shares the process. */
+const pauseFactor = 4
 const observeIntervalMs = 500
 /** How often the screen is redrawn even if the cluster is unchanged. Some content, such as ages, depends on the current time. */
 const refreshIntervalMs = 5_000
@@ -58,24 +60,32 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, extensio
     let state = initialViewState
     let isStale = true
     let timer: NodeJS.Timeout | undefined
+    let pausedUntilMs = 0
     let lastAction = Promise.resolve()
 
     function draw(): void {
-      clearTimeout(timer)
+      const { lines, from } = renderScreen(content, state, terminal.size())
+      state = { ...state, from }
+      terminal.draw(lines)
+    }
+
+    function rebuild(): void {
+      const startMs = performance.now()
       timer = undefined
       if (isStale && followed.isComplete()) {
         const events = toTimelineEvents(followed.past.newest(maxEntries).filter(({ atMs }) => atMs > oldestMs))
         content = { ...content, model: followed.model(), events }
         isStale = false
       }
-      const { lines, from } = renderScreen(content, state, terminal.size())
-      state = { ...state, from }
-      terminal.draw(lines)
+      draw()
+      const endMs = performance.now()
+      pausedUntilMs = endMs + Math.min(refreshIntervalMs, pauseFactor * (endMs - startMs))
     }
 
     function update(change: Partial<ScreenContent>): void {
       content = { ...content, ...change }
-      if (!ended.aborted) timer ??= globalThis.setTimeout(draw, redrawDelayMs)
+      const delayMs = Math.max(redrawDelayMs, pausedUntilMs - performance.now())
+      if (!ended.aborted) timer ??= globalThis.setTimeout(rebuild, delayMs)
     }
 
     function invalidate(): void {

@@ -107,7 +107,7 @@ function renderProblems({ health, nodes }: ViewModel, state: ViewState, width: n
     )
 }
 
-/** Renders the overview. Problems take at most half of the rows, events at least a tenth, and Services the rest. */
+/** Renders the overview. Problems take at most half of the rows, routes a fifth, events at least a tenth, and Services the rest. */
 function renderOverview(
   content: ScreenContent,
   model: ViewModel,
@@ -119,12 +119,7 @@ function renderOverview(
   const first =
     problems.length > limit ? [...problems.slice(0, limit - 1), dim("  Press p for all problems.")] : problems
   const above = first.length === 0 ? [] : [...first, ""]
-  const { routes = [] } = content
-  const [routeHeader = "", ...routeRows] = formatTable([["ROUTE", "NEXT HOPS AT THE ROUTER"], ...routes], {
-    width: columns,
-    columns: [{}, { minWidth: 0 }],
-  }).split("\n")
-  const below = routes.length === 0 ? [] : ["", dim(routeHeader), ...routeRows]
+  const below = renderRoutes(content, state, { columns, rows: Math.max(2, Math.floor(rows / 5)) })
   const events = content.events.filter(({ text, details = [] }) =>
     [text, ...details].some((item) => matchesFilter(state, item)),
   )
@@ -136,6 +131,17 @@ function renderOverview(
   const lines = [...above, ...table.lines, ...below, ""]
   const newest = events.slice(Math.max(0, events.length - (rows - lines.length)))
   return { lines: [...lines, ...newest.map((event) => renderEvent(event, columns))], from: table.from }
+}
+
+function renderRoutes({ routes = [] }: ScreenContent, state: ViewState, size: TerminalSize): readonly string[] {
+  const found = routes.filter((route) => matchesFilter(state, route.join(" ")))
+  if (found.length === 0) return []
+  const title = found.length > size.rows ? `ROUTE (${size.rows} of ${found.length})` : "ROUTE"
+  const [head = "", ...lines] = formatTable([[title, "NEXT HOPS AT THE ROUTER"], ...found.slice(0, size.rows)], {
+    width: size.columns,
+    columns: [{}, { minWidth: 0 }],
+  }).split("\n")
+  return ["", dim(head), ...lines]
 }
 
 function renderEvent({ atMs, severity, text, reason }: TimelineEvent, width: number): string {

@@ -179,3 +179,15 @@ test("the lab's banner is whole at 80 columns, also in the help", (t) => {
   const banner = ["Web page: http://127.0.0.1:39437/#token=0123456789abcdef"]
   for (const state of [initialViewState, after("?")]) t.is(drawn({ banner }, state).at(-2), banner[0])
 })
+
+test("many routes leave room for the Services and the events, and the filter finds a route", (t) => {
+  const addresses = Array.from({ length: 70 }, (_, i) => `198.51.100.${i + 1}`)
+  const shown = {
+    model: model(addresses.map((ip, i) => service(`web-${i}`, { addresses: [ip] }))),
+    routes: addresses.map((ip) => [`${ip}/32`, "node-1, node-2"] as const),
+  }
+  const lines = drawn(shown, initialViewState, { rows: 40, columns: 80 })
+  t.true(lines.filter((line) => line.includes("web-")).length >= 15, lines.join("\n"))
+  t.regex(lines.join("\n"), /ROUTE \(\d of 70\)[^]*event 39/)
+  t.regex(drawn(shown, after("/", ..."100.70".split(""))).join("\n"), /ROUTE +NEXT.*\n198.51.100.70\/32/)
+})
