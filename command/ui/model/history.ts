@@ -35,6 +35,7 @@ const maxKept = 300_000
 const maxGrouped = 10_000
 const maxShown = 1_000
 const maxFailures = 100
+const maxSubnets = 100
 /** The maximum number of daemons whose event history is watched. Each needs its own connection through the API server. */
 const maxFollowed = 200
 /** The number of daemons whose whole history is read at once. Each can send 4 MB. */
@@ -131,7 +132,8 @@ export function watchHistory(
       if (!firstResponses.has(name))
         firstResponses.set(name, { ...response, history: { ...response.history, entries: [] } })
       next.set(name, response.history.next)
-      subnets.set(name, response.history.subnets)
+      // A host does not list the subnets of a link that is down.
+      subnets.set(name, [...new Set([...response.history.subnets, ...(subnets.get(name) ?? [])])].slice(0, maxSubnets))
       if (response.history.entries.length === 0) continue
       pending.push(response)
       // A flush sorts all entries, so first reads wait until they have brought half as many, or the last has begun.

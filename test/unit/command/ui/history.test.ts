@@ -92,3 +92,25 @@ test("the first histories of many daemons are merged in few steps, and none is l
   await complete.promise
   t.true(merges <= count / 2, `${merges} merges`)
 })
+
+test("a node whose link goes down stays in its segment", async (t) => {
+  const answers = [["10.244.1.0/24", "192.0.2.0/24"], ["10.244.1.0/24"]]
+  const drained = Promise.withResolvers<void>()
+  const speaker = http.createServer((_, response) => {
+    const subnets = answers.shift()
+    if (subnets === undefined) return drained.resolve()
+    const history = { component: "speaker", name: "node-1", nowMs: Date.now(), next: "a1", subnets, entries: [] }
+    response.end(JSON.stringify(history))
+  })
+  const at = path.join(temporaryDirectory(), "speaker.sock")
+  t.teardown(() => speaker.close().closeAllConnections())
+  await once(speaker.listen(at), "listening")
+
+  const past = watchHistory(
+    async () => ({ daemons: [{ name: "node-1", at }], missing: [] }),
+    () => undefined,
+  )
+  t.teardown(past.stop)
+  await drained.promise
+  t.deepEqual(past.subnets.get("node-1"), ["10.244.1.0/24", "192.0.2.0/24"])
+})
