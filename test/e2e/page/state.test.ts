@@ -7,6 +7,7 @@ import type { ViewModel } from "../../../command/ui/model/view-model.ts"
 import { type DashboardContent, serveDashboard } from "../../../command/ui/web/server.ts"
 import { startViewModelUpdates } from "../../../command/ui/web/updates.ts"
 import { startBrowser } from "../../support/browser/chromium.ts"
+import { findDamagedWords } from "../../support/browser/layout.ts"
 import { noContent } from "../../support/dashboard/no-content.ts"
 import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -284,4 +285,72 @@ test("an open row of the events stays with its event, and a new search starts at
   await page.locator(".rows").evaluate((rows) => rows.scrollTo({ top: 2_000 }))
   await page.getByRole("searchbox").fill(".")
   await page.waitForFunction(() => document.querySelector(".rows")?.scrollTop === 0)
+})
+
+const longIp = "2001:db8:1234:5678:abcd:ef01:2345:6700"
+const wordy = { ...last, key: "observability/checkoutservice", addresses: ["192.0.2.11", longIp] }
+
+function startWith(t: ExecutionContext, shown: ViewModel, over: Partial<DashboardContent> = {}) {
+  const updates = startViewModelUpdates(() => shown)
+  t.teardown(updates.stop)
+  updates.touch()
+  return start(t, () => ({ model: updates.after, modelAt: (atMs) => ({ ...shown, atMs }), ...over }))
+}
+
+test("at 1280 px, a long name breaks after its namespace, and a long address stays whole", async (t) => {
+  const taken = [{ ip: longIp, offset: 0 }]
+  const ranges = [{ text: `${longIp}/120`, first: longIp, length: 256, size: 256, taken }]
+  const pools = [{ name: "edge", autoAssign: true, ranges, usage: [], notes: [] }]
+  const text = `controller assigns ${longIp} to ${wordy.key}`
+  const assigned = { atMs: Date.now(), severity: "good", text, reason: `it asks for ${longIp}` } as const
+  const neighbor = { ...last, key: "payments-production/kube-prometheus-stack-alertmanager", pool: "office-frontends" }
+  const { page, base } = await startWith(
+    t,
+    { ...model, services: [wordy, neighbor], pools },
+    { past: () => ({ events: [assigned], count: 1, errors: [], hasRecords: true }) },
+  )
+  const places = [
+    ["pools", ".cells"],
+    ["timeline", ".then .events li"],
+    ["services", ".all .row"],
+    [`services/${wordy.key}`, ".details"],
+  ] as const
+  const damaged: string[] = []
+  for (const [place, selector] of places) {
+    await page.goto(`${base}#/${place}`)
+    damaged.push(...(await findDamagedWords(page, selector)).map((word) => `${place}: ${word}`))
+  }
+  t.deepEqual(damaged, [])
+})
+
+test("at 1280 px, the past map shows each node's name and state, also beside a Service's details", async (t) => {
+  const nodes = (["ready", "ready", "ready", "ready", "no-records", "not-ready", "silent"] as const).map(
+    (speaker, i) => ({ name: `node-${i + 1}`, addresses: [], speaker }),
+  )
+  const { page, base } = await startWith(t, { ...model, nodes })
+  const at = new Date(Date.now() - 1_000).toISOString()
+  await page.goto(`${base}#/timeline?at=${at}`)
+  const alone = await findDamagedWords(page, ".node-row")
+  await page.goto(`${base}#/timeline/zoo/last?at=${at}`)
+  await page.locator(".details").waitFor()
+  t.deepEqual([alone, await findDamagedWords(page, ".node-row")], [[], []])
+})
+
+test("a click on a node of the past marks only that node, and lists all its Services, layer 2 first", async (t) => {
+  const bgp = model.nodes.map(({ name }) => name)
+  const routed = Array.from({ length: 5 }, (_, i) => ({ ...last, key: `apps/routed-${i}`, layer2: [], bgp }))
+  const { page, base } = await startWith(t, { ...model, services: [...routed, last] })
+  await page.goto(`${base}#/timeline?at=${new Date(Date.now() - 1_000).toISOString()}`)
+  await page.locator('[data-node="worker-01"]').click()
+  t.is(await page.locator(".holders li").first().innerText(), "zoo/last: 192.0.2.10 on worker-01")
+  t.deepEqual(await page.locator(".node-row.selected .label").allInnerTexts(), ["worker-01"])
+  await page.getByRole("button", { name: "3 more Services" }).click()
+  t.is(await page.locator(".holders a").count(), 6)
+})
+
+test("the timeline says that its events are loading", async (t) => {
+  const { page } = await start(t)
+  await page.route(/\/past\?/, () => undefined)
+  await page.keyboard.press("5")
+  await t.notThrowsAsync(page.locator(".then").getByText("Loading the events …").waitFor({ timeout: 10_000 }))
 })

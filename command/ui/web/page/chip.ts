@@ -1,6 +1,7 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ServiceModel } from "../../model/view-model.ts"
+import { withBreaks } from "./breaks.ts"
 import { formatShortName } from "./format.ts"
 import { toHref } from "./route.ts"
 
@@ -57,7 +58,7 @@ export function AddressChips({ services, focus, protocol, owner }: AddressesProp
             data-ip=${ip}
             title=${problem ?? key}
           >
-            <b class="mono">${ip}</b><span>${formatShortName(key)}</span>
+            <b class="mono">${withBreaks(ip)}</b><span>${withBreaks(formatShortName(key))}</span>
           </a>
         `,
       )}

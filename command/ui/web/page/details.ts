@@ -6,6 +6,7 @@ import type { Diagnosis, DiagnosisStep } from "../../../../diagnosis/diagnosis.t
 import type { Timeline, ServiceModel, ViewModel } from "../../model/view-model.ts"
 
 import { slowTimeoutMs } from "./api.ts"
+import { withBreaks } from "./breaks.ts"
 import { useRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
 import { EventItem, getEventKey } from "./events.ts"
@@ -58,7 +59,7 @@ export function ServiceDetailsPanel({
   return html`
     <aside class=${isStale ? "details stale" : "details"} aria-label=${`Service ${service}`}>
       <a class="close" href=${toHref({ view })} aria-label="Close">✕</a>
-      <h2>${service}</h2>
+      <h2>${withBreaks(service)}</h2>
       ${past && html`<${PastSummary} service=${service} past=${past} />`}
       ${isStale && html`<p class="warning">${staleNote}</p>`}
       ${model && !serviceModel && html`<p class="muted">${describeAbsence(model, service)}</p>`}
@@ -107,7 +108,7 @@ function ServiceSummary({
   const { addresses, pool, problem, parts = [] } = serviceModel
   const [{ layer2, bgp } = serviceModel, ...additional] = parts
   return html`
-    <p class="addresses mono">${addresses.length === 0 ? "no address" : addresses.map((ip) => html`<span>${ip}</span>`)}</p>
+    <p class="addresses mono">${addresses.length === 0 ? "no address" : addresses.map((ip) => html`<span>${withBreaks(ip)}</span>`)}</p>
     <dl>
       <dt>Ports</dt>
       <dd>${serviceModel.ports?.join(", ") || "none"}</dd>

@@ -1,5 +1,6 @@
 import { html } from "htm/preact"
 import type { Timeline, TimelineEvent } from "../../model/view-model.ts"
+import { withBreaks } from "./breaks.ts"
 import { formatTimeOfDay, formatDate } from "./format.ts"
 import { toHref } from "./route.ts"
 import { useRequest } from "./use-request.ts"
@@ -27,14 +28,15 @@ export function EventItem({
 }: EventItemProps) {
   const day = formatDate(atMs) === formatDate(Date.now()) ? "" : `${formatDate(atMs)} `
   const time = html`<time class="mono" title=${formatDate(atMs)}>${day}${formatTimeOfDay(atMs)}</time>`
-  const title = service && view ? html`<a href=${toHref({ view, service })}>${text}</a>` : text
+  const words = withBreaks(text)
+  const title = service && view ? html`<a href=${toHref({ view, service })}>${words}</a>` : words
   return html`
     <li class=${isDimmed === true ? "muted" : ""}>
       ${onSelect ? html`<button type="button" aria-label=${`Show the cluster as it was at ${formatTimeOfDay(atMs)}`} onClick=${() => onSelect(atMs)}>${time}</button>` : time}
       <i class=${`mark ${severity}`}></i>
       <div>
-        ${details ? html`<details><summary>${text}</summary>${details.map((line) => html`<small>${line}</small>`)}</details>` : title}
-        <small>${reason}</small>
+        ${details ? html`<details><summary>${words}</summary>${details.map((line) => html`<small>${withBreaks(line)}</small>`)}</details>` : title}
+        <small>${withBreaks(reason)}</small>
       </div>
     </li>
   `

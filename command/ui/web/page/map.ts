@@ -14,6 +14,8 @@ interface MapProps extends Omit<ServiceFocus, "isCompact"> {
   readonly model: ViewModel
   /** The nodes that can announce the selected Service by layer 2, in failover order. The announcing node comes first. */
   readonly order?: readonly string[]
+  /** The only node to mark. By default, those that announce a highlighted Service are marked. */
+  readonly markedNode?: string
   /** Receives the result of injecting or repairing a fault. If absent, the fault injection buttons are hidden. */
   readonly report?: (text: string) => void
 }
@@ -24,7 +26,7 @@ const maxCards = { nodes: 4, routers: 3 }
 const maxListed = 12
 
 /** Shows routers, nodes, their addresses, and the BGP sessions between them. */
-export function MapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
+export function MapView({ model, order = [], report, view, selected, highlighted, markedNode }: MapProps) {
   const { nodes, services, routers, sessions, sessionsUnknown, experiments = [] } = model
   const isLarge = nodes.length > maxCards.nodes || routers.length > maxCards.routers
   const focus: ServiceFocus = {
@@ -52,8 +54,9 @@ export function MapView({ model, order = [], report, view, selected, highlighted
     const listHeld = (among: ViewModel["services"]) =>
       among.flatMap(splitService).filter(({ layer2 }) => layer2.includes(name))
     const isRouting = view === "timeline" && focused.some(({ bgp }) => bgp.includes(name))
+    const isSelected = markedNode === undefined ? listHeld(focused).length > 0 || isRouting : name === markedNode
     return isLarge
-      ? html`<${NodeRow} key=${name} ...${props} view=${view} isSelected=${listHeld(focused).length > 0 || isRouting}>${buttons}<//>`
+      ? html`<${NodeRow} key=${name} ...${props} view=${view} isSelected=${isSelected}>${buttons}<//>`
       : html`<${NodeCard} key=${name} ...${props} layer2Services=${listHeld(services)} focus=${focus}>${buttons}<//>`
   }
 

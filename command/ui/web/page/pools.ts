@@ -2,6 +2,7 @@ import { html } from "htm/preact"
 import { formatElapsed } from "../../../../common/elapsed.ts"
 import type { ViewModel, PoolModel, PoolUsage, RangeModel } from "../../model/view-model.ts"
 
+import { withBreaks } from "./breaks.ts"
 import { useRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
 import { formatShortName } from "./format.ts"
@@ -100,6 +101,8 @@ function Range({ range, owners }: { readonly range: RangeModel; readonly owners:
 export const formatPoolSize = (size: number): string =>
   size < 1e9 ? size.toLocaleString("en") : size.toExponential(0).replace("e+", "·10^").replace(/^1·/, "")
 
+const renderName = (key: string) => html`<span>${withBreaks(formatShortName(key))}</span>`
+
 function Cells({
   range: { first, length, size, taken, marks = [] },
   owners,
@@ -119,14 +122,14 @@ function Cells({
         const isSkipped = size < length && (last === ".0" || last === ".255")
         const mark = marks.find((one) => one.offset === offset)
         if (mark)
-          return html`<span class=${mark.kind}><span class="mono">${last} ${mark.kind}</span>${mark.service && formatShortName(mark.service)}</span>`
+          return html`<span class=${mark.kind}><span class="mono">${last} ${mark.kind}</span>${mark.service && renderName(mark.service)}</span>`
         if (ip === undefined)
           return html`<span class=${`mono ${isSkipped ? "excluded" : ""}`}>${last}${isSkipped && " skipped"}</span>`
         const keys = owners.get(ip) ?? []
         const toLink = (key: string) => toHref({ view: "pools", service: key })
         return keys.length > 1
-          ? html`<span class="assigned"><b class="mono">${ip}</b>${keys.map((key) => html`<a href=${toLink(key)}>${formatShortName(key)}</a>`)}</span>`
-          : html`<a class="assigned" href=${keys[0] && toLink(keys[0])}><b class="mono">${ip}</b>${keys.map(formatShortName)}</a>`
+          ? html`<span class="assigned"><b class="mono">${withBreaks(ip)}</b>${keys.map((key) => html`<a href=${toLink(key)}>${renderName(key)}</a>`)}</span>`
+          : html`<a class="assigned" href=${keys[0] && toLink(keys[0])}><b class="mono">${withBreaks(ip)}</b>${keys.map(renderName)}</a>`
       })}
       ${taken.length > maxCells && html`<span>${(taken.length - maxCells).toLocaleString("en")} more</span>`}
     </div>

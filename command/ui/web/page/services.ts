@@ -41,15 +41,15 @@ export function ServicesView({
 /** Returns CSS variables that give each column a width in proportion to its longest text. */
 function measureColumns(services: readonly ServiceModel[]): Readonly<Record<string, string>> {
   // Longer texts wrap. Addresses and ports wrap between their items.
-  const measure = (read: (service: ServiceModel) => number, max: number) =>
-    `${Math.min(
-      max,
-      services.reduce((longest, service) => Math.max(longest, read(service)), 9),
-    )}fr`
+  const findLongest = (read: (service: ServiceModel) => number) =>
+    services.reduce((longest, service) => Math.max(longest, read(service)), 9)
+  const measure = (read: (service: ServiceModel) => number, max: number) => `${Math.min(max, findLongest(read))}fr`
+  const addressLength = findLongest(({ addresses }) => Math.max(...addresses.map((ip) => ip.length)))
   return {
     "--namespace": measure(({ key }) => key.indexOf("/") + 4, 28),
     "--name": measure(({ key }) => key.length - key.indexOf("/"), 40),
-    "--address": measure(({ addresses }) => Math.max(...addresses.map((ip) => ip.length + 2)), 28),
+    "--address": `${Math.min(28, addressLength + 2)}fr`,
+    "--address-length": String(addressLength),
     "--ports": measure(({ ports = [] }) => 5 * ports.length + 6, 18),
     "--pool": measure(({ pool = "" }) => pool.length + 1, 32),
     "--by": measure(

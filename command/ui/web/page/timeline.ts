@@ -1,6 +1,7 @@
 import { html } from "htm/preact"
-import { useLayoutEffect, useRef } from "preact/hooks"
+import { useLayoutEffect, useRef, useState } from "preact/hooks"
 import { formatElapsed } from "../../../../common/elapsed.ts"
+import { parseSearch } from "../../model/search.ts"
 import type { ServiceModel, TimelineEvent, Timeline, ViewModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
@@ -62,9 +63,13 @@ export function TimelineView({
     if (atMs !== undefined && speakers.every(({ speaker }) => speaker === "no-records"))
       return html`<p class="empty">No records. The speakers' histories begin later, or cannot be read.</p>`
     const found = subject.trim() === "" ? [] : selectServices(shown.services, subject, "", shown.pools)
+    const words = parseSearch(subject)
+    const node = shown.nodes.find(({ name }) => words.length === 1 && name === words[0]?.text)?.name
+    const rank = ({ layer2 }: ServiceModel) => Number(node !== undefined && layer2.includes(node))
+    const highlighted = new Set(found.flatMap((one) => (node === undefined || rank(one) > 0 ? one.key : [])))
     return html`
-      <${Holders} services=${found} model=${shown} />
-      <${MapView} model=${shown} selected=${selected} highlighted=${new Set(found.map(({ key }) => key))} view="timeline" />
+      <${Holders} key=${subject} services=${found.toSorted((a, b) => rank(b) - rank(a))} model=${shown} />
+      <${MapView} model=${shown} selected=${selected} highlighted=${highlighted} markedNode=${node} view="timeline" />
     `
   }
 
@@ -91,24 +96,32 @@ export function TimelineView({
         ${renderMap()}
       </section>
       ${past && html`<${EventList} past=${past} atMs=${atMs} setAtMs=${setAtMs} />`}
+      ${!past && !failure && html`<p class="empty">Loading the events …</p>`}
     </div>
   `
 }
 
-const maxHolders = 3
+const maxHolders = { collapsed: 3, expanded: 500 }
 
 /** Says where the addresses of the Services that the search finds were announced. */
 function Holders({ services, model }: { readonly services: readonly ServiceModel[]; readonly model: ViewModel }) {
+  const [isExpanded, setExpanded] = useState(false)
   if (services.length === 0) return null
+  const count = isExpanded ? maxHolders.expanded : maxHolders.collapsed
+  const more = services.length > count && formatCount(services.length - count, "more Service")
   return html`
     <ul class="holders">
       ${services
-        .slice(0, maxHolders)
+        .slice(0, count)
         .map(
           (service) =>
             html`<li><a href=${toHref({ view: "timeline", service: service.key })}>${service.key}</a>: ${describeHolders(service, model)}</li>`,
         )}
-      ${services.length > maxHolders && html`<li class="muted">and ${formatCount(services.length - maxHolders, "more Service")}</li>`}
+      ${more && isExpanded && html`<li class="muted">and ${more}</li>`}
+      ${
+        services.length > maxHolders.collapsed &&
+        html`<li><button type="button" class="plain" aria-expanded=${isExpanded} onClick=${() => setExpanded(!isExpanded)}>${isExpanded ? "Show fewer" : more}</button></li>`
+      }
     </ul>
   `
 }
