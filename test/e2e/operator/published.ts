@@ -5,14 +5,13 @@ import { once } from "node:events"
 import fs from "node:fs"
 import http from "node:http"
 import type { AddressInfo } from "node:net"
-import { isNightly } from "../../support/requires.ts"
 import { createNamedCopy, findInCopy, findInstalls, named, runScript } from "./named-copy.ts"
 
 const work = await createNamedCopy()
 
 // These tests read the pages, the chart and the workflows. The nightly run would find another that has begun to.
 const readers = ["unit/docs", "unit/deploy", "process/docs", "integration/deploy/manifests.test.ts"]
-const tests = isNightly
+const tests = process.env["TROUPE_TEST_NIGHTLY"]
   ? "npm test; npm test -- test/integration/deploy"
   : `npm run check -- paths; npm test -- ${readers.map((name) => `test/${name}`).join(" ")}`
 await runScript(tests, `${work}/copy`)
