@@ -100,25 +100,6 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
   const tainted = (taints: readonly object[]) => eachNode({ spec: { taints } })
 
   return {
-    "a switch that drops ARP replies": {
-      service: "web",
-      cause: "arp-replies-lost",
-      line: /^does not answer at [\d.]+: the ARP replies from node-\d are lost in transit$/,
-      ...rule(bridge, "bridge", "forward", `ether type arp arp operation reply arp saddr ip ${web} drop`),
-    },
-    "a switch that drops ARP requests": {
-      service: "web",
-      cause: "arp-requests-lost",
-      line: /^does not answer at [\d.]+: the ARP requests to node-\d are lost in transit$/,
-      // This drops the gratuitous replies too. One of them would give the client the MAC that it cannot ask for.
-      ...rule(bridge, "bridge", "forward", `arp daddr ip ${web} drop`),
-    },
-    "a switch that loses broadcasts": {
-      service: "web",
-      cause: "arp-broadcasts-lost",
-      line: /^does not answer at [\d.]+: node-\d answers unicast ARP requests, but broadcast requests are lost$/,
-      ...rule(bridge, "bridge", "forward", `ether daddr ff:ff:ff:ff:ff:ff arp daddr ip ${web} drop`),
-    },
     "another host with the same address": {
       service: "web",
       cause: "address-used-by-another-host",
@@ -177,6 +158,26 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
       cause: "node-refuses-traffic",
       line: new RegExp(`^does not answer at [\\d.]+: TCP port 80 is rejected on ${leader.name}$`),
       ...rule(leader, "inet", "input", `ip daddr ${web} tcp dport 80 reject with tcp reset`),
+    },
+    // Together, these can last until the leader gives the address up. So no later fault names the leader.
+    "a switch that drops ARP replies": {
+      service: "web",
+      cause: "arp-replies-lost",
+      line: /^does not answer at [\d.]+: the ARP replies from node-\d are lost in transit$/,
+      ...rule(bridge, "bridge", "forward", `ether type arp arp operation reply arp saddr ip ${web} drop`),
+    },
+    "a switch that drops ARP requests": {
+      service: "web",
+      cause: "arp-requests-lost",
+      line: /^does not answer at [\d.]+: the ARP requests to node-\d are lost in transit$/,
+      // This drops the gratuitous replies too. One of them would give the client the MAC that it cannot ask for.
+      ...rule(bridge, "bridge", "forward", `arp daddr ip ${web} drop`),
+    },
+    "a switch that loses broadcasts": {
+      service: "web",
+      cause: "arp-broadcasts-lost",
+      line: /^does not answer at [\d.]+: node-\d answers unicast ARP requests, but broadcast requests are lost$/,
+      ...rule(bridge, "bridge", "forward", `ether daddr ff:ff:ff:ff:ff:ff arp daddr ip ${web} drop`),
     },
     "a router that takes the session and not the routes": {
       service: "shop",

@@ -54,7 +54,7 @@ async function checkFaults(t: ExecutionContext, listFaults: typeof reportedFault
       ({ service }) => service === `default/${name}`,
     )
     if (verdictOf(found) === verdict && line.test(found?.line ?? "") && fix.test(found?.fix[0]?.text ?? "")) return []
-    t.log(name, found?.steps)
+    t.log(name, found)
     return [`${verdictOf(found)}: ${found?.line}`]
   })
   const contradictions = all.map((found) => findContradiction(lab, found))

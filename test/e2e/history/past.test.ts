@@ -8,6 +8,8 @@ import type { LabObject } from "../../../lab/kube.ts"
 import { getTestLabNode, startTestLab, type TestLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { buildLabConfiguration, systemNamespace } from "../../../lab/objects.ts"
+import { getControlSocketPath } from "../../../lab/router.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { simulate } from "../../../supervision/simulator/environment.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -33,6 +35,16 @@ const faults: Readonly<Record<string, Fault>> = {
     const cut = (isCut: boolean) => () => lab.network.cutLink(getTestLabNode(lab.layout, node), isCut)
     return [cut(true), cut(false)]
   },
+}
+
+async function hasSession({ layout }: TestLab, node: string): Promise<boolean> {
+  const { out } = await runProgram("birdc", [
+    "-s",
+    getControlSocketPath(layout),
+    "show protocols",
+    node.replace("-", ""),
+  ])
+  return out.includes("Established")
 }
 
 /** What a view says of each speaker, session and address. What it calls unknown is undefined. */
@@ -90,11 +102,17 @@ test("the past of a new dashboard equals what the live view showed, or says unkn
     try {
       for (const { name } of names.slice(0, isNightly ? undefined : 2)) {
         const node = lab.layout.nodes[random.u32() % 3]?.name ?? ""
-        for (const step of faults[name]?.(lab, node) ?? []) {
-          t.log(`${new Date().toISOString()} ${name}, ${node}`)
-          await step()
-          await setTimeout(phaseMs)
-        }
+        const [fail, mend] = faults[name]?.(lab, node) ?? []
+        t.log(`${new Date().toISOString()} ${name}, ${node}`)
+        await fail?.()
+        await setTimeout(phaseMs)
+
+        // The lab calls a Pod ready when its process starts. Until the speaker runs, the live view has its old sessions.
+        const { length } = record
+        await mend?.()
+        await pollUntil("waiting for the node's session", 60_000, () => hasSession(lab, node))
+        record.length = length
+        await setTimeout(phaseMs)
       }
     } finally {
       clearInterval(sampling)

@@ -251,9 +251,12 @@ test("a speaker that was not asked to drain serves without NET_ADMIN, and status
   await waitForFamilies(leader, ({ problem }) => problem !== undefined)
   await actions.waitForNodeReply(lab, web.ipv4, leader)
   const { out } = await run("status")
-  t.deepEqual(out.match(/^.*NET_ADMIN/gm), [
-    `${leader}: connection draining is inactive because the speaker lacks the capability NET_ADMIN`,
-  ])
+  t.deepEqual(
+    out.match(/^.*NET_ADMIN/gm),
+    ["connection draining is inactive", "the Pods of a dead node are not avoided", "addresses do not answer ping"].map(
+      (effect) => `${leader}: ${effect} because the speaker lacks the capability NET_ADMIN`,
+    ),
+  )
   t.deepEqual(
     fs
       .readFileSync(log)

@@ -14,6 +14,8 @@ export interface ClusterShape {
   readonly zones?: number
   /** If set, one Service in so many has two additional addresses. */
   readonly withAdditional?: number
+  /** If set, each Service is dual-stack and has a namespace of its own, which its pool selects. */
+  readonly hasTenants?: true
 }
 
 export const shapes = {
@@ -23,11 +25,14 @@ export const shapes = {
   shared: { protocols: ["layer2"], servicesPerPool: 2_000, sharers: 4 },
   zones: { protocols: ["layer2", "bgp"], servicesPerPool: 100, nodesPerPeer: 10, zones: 3 },
   edge: { protocols: ["layer2", "bgp"], servicesPerPool: 25, nodesPerPeer: 50, isLocal: true, withAdditional: 5 },
+  tenants: { protocols: ["layer2"], servicesPerPool: 6, sharers: 2, hasTenants: true },
 } as const satisfies Record<string, ClusterShape>
 
 const times = <T>(count: number, build: (index: number) => T): T[] => Array.from({ length: count }, (_, i) => build(i))
 const toAddress = (first: number, index: number) =>
   `10.${first + (index >> 15)}.${(index >> 7) & 255}.${1 + (index & 127)}`
+
+const toIpv6 = (prefix: string, index: number) => `${prefix}::${(1 + index).toString(16)}`
 
 const additionalBlocks = [110, 120]
 const allowAdditional = { "troupe.dev/allow-additional-ips": "true" }
@@ -39,15 +44,15 @@ const own = (kind: string, name: string, fields: object, version = "metallb.io/v
   ...fields,
 })
 
-/** Returns a healthy cluster, with a namespace for each ten Services. It has no status objects of speakers. */
+/** Returns a healthy cluster, as a rule with a namespace for each ten Services. It has no status objects of speakers. */
 export function buildLargeCluster(shape: ClusterShape, services: number, nodes: number): readonly LabObject[] {
-  const { protocols, servicesPerPool, nodesPerPeer = 1, zones } = shape
+  const { protocols, servicesPerPool, nodesPerPeer = 1, zones, hasTenants } = shape
   const peers = protocols.includes("bgp") ? Math.ceil(nodes / nodesPerPeer) : 0
   return [
-    ...times(Math.ceil(services / 10), (i) => ({
+    ...times(hasTenants ? services : Math.ceil(services / 10), (i) => ({
       apiVersion: "v1",
       kind: "Namespace",
-      metadata: { name: `team-${i}` },
+      metadata: { name: `team-${i}`, ...(hasTenants && { labels: { tenant: `${Math.floor(i / servicesPerPool)}` } }) },
     })),
     ...times(nodes, (i) =>
       buildNode(i, { rack: `${Math.floor(i / nodesPerPeer)}`, zone: `${i % (zones ?? 1)}` }),
@@ -59,9 +64,14 @@ export function buildLargeCluster(shape: ClusterShape, services: number, nodes: 
     }),
     ...times(Math.ceil(services / servicesPerPool), (i) => {
       const name = `pool-${i}`
+      const ends = [i * servicesPerPool, (i + 1) * servicesPerPool - 1]
       const ranges = [100, ...(shape.withAdditional ? additionalBlocks : [])].map((block) =>
-        [i * servicesPerPool, (i + 1) * servicesPerPool - 1].map((index) => toAddress(block, index)).join("-"),
+        ends.map((index) => toAddress(block, index)).join("-"),
       )
+      const ofTenant = {
+        addresses: [...ranges, ends.map((index) => toIpv6("2001:db8", index)).join("-")],
+        serviceAllocation: { namespaceSelectors: [{ matchLabels: { tenant: `${i}` } }] },
+      }
       const spec = {
         ipAddressPools: [name],
         ...(zones && { nodeSelectors: [{ matchLabels: { zone: `${i % zones}` } }] }),
@@ -71,7 +81,7 @@ export function buildLargeCluster(shape: ClusterShape, services: number, nodes: 
           ...(shape.withAdditional && {
             metadata: { name, namespace: installNamespace, annotations: allowAdditional },
           }),
-          spec: { addresses: ranges },
+          spec: hasTenants ? ofTenant : { addresses: ranges },
         }),
         ...protocols.map((one) => own(one === "bgp" ? "BGPAdvertisement" : "L2Advertisement", name, { spec })),
       ]
@@ -102,8 +112,8 @@ function buildNode(index: number, labels: Readonly<Record<string, string>>): rea
 }
 
 function buildService(shape: ClusterShape, index: number, nodes: number): readonly LabObject[] {
-  const { servicesPerPool, sharers = 1, isLocal, withAdditional } = shape
-  const identity = { name: `app-${index}`, namespace: `team-${Math.floor(index / 10)}` }
+  const { servicesPerPool, sharers = 1, isLocal, withAdditional, hasTenants } = shape
+  const identity = { name: `app-${index}`, namespace: `team-${hasTenants ? index : Math.floor(index / 10)}` }
   const first = index - (index % sharers)
   const hasAdditional = withAdditional !== undefined && index % withAdditional === 0
   const additional = hasAdditional ? additionalBlocks.map((block) => toAddress(block, index)) : []
@@ -114,6 +124,7 @@ function buildService(shape: ClusterShape, index: number, nodes: number): readon
   }
   const ports = [{ name: "http", protocol: "TCP", port: 80 + index - first }]
   const clusterIP = toAddress(96, 4_096 + index)
+  const main = [toAddress(100, first), ...(hasTenants ? [toIpv6("2001:db8", first)] : [])]
   return [
     {
       apiVersion: "v1",
@@ -124,13 +135,13 @@ function buildService(shape: ClusterShape, index: number, nodes: number): readon
         selector: { app: identity.name },
         ports,
         clusterIP,
-        clusterIPs: [clusterIP],
-        ipFamilies: ["IPv4"],
-        ipFamilyPolicy: "SingleStack",
+        clusterIPs: hasTenants ? [clusterIP, toIpv6("fd00:10:96", 4_096 + index)] : [clusterIP],
+        ipFamilies: hasTenants ? ["IPv4", "IPv6"] : ["IPv4"],
+        ipFamilyPolicy: hasTenants ? "RequireDualStack" : "SingleStack",
         allocateLoadBalancerNodePorts: false,
         externalTrafficPolicy: isLocal ? "Local" : "Cluster",
       },
-      status: { loadBalancer: { ingress: [toAddress(100, first), ...additional].map((ip) => ({ ip })) } },
+      status: { loadBalancer: { ingress: [...main, ...additional].map((ip) => ({ ip })) } },
     },
     {
       apiVersion: "discovery.k8s.io/v1",
