@@ -155,8 +155,10 @@ test("`troupe diagnose` and `explain` quote the API server when it refuses a sta
   checkRefusedWrite(t, cluster),
 )
 
-test("no view is green while the announcing node does not forward, and the printed fix repairs it", 2, (t) =>
-  checkForwardingOff(t, cluster, web.ipv4),
+test(
+  "no view is green while the announcing node does not forward, another takes over, and the printed fix repairs it",
+  3,
+  (t) => checkForwardingOff(t, cluster, web.ipv4),
 )
 
 /** Opens 12 connections, kills a process, completes the requests 1.5 s later, and prints how many were answered. */

@@ -100,6 +100,14 @@ export async function checkForwardingOff(t: ExecutionContext, cluster: DevCluste
   const client = await loadApiClient({ kubeconfig: cluster.kubeconfig })
   if (!client.ok) throw new Error(client.error)
   const place = await selectCluster({ kubeconfig: cluster.kubeconfig })
+  // Until the views are checked, the address has nowhere to go.
+  const select = (nodeSelectors: object | null) =>
+    cluster.kubectl([
+      ...["--namespace", systemNamespace, "patch", "l2advertisement", "segment", "--type=merge"],
+      `--patch=${JSON.stringify({ spec: { nodeSelectors } })}`,
+    ])
+  await cluster.kubectl(["label", "node", leader, "admitted=yes"])
+  await select([{ matchLabels: { admitted: "yes" } }])
   await setForwarding(0)
   t.teardown(() => setForwarding(1))
   const screens = watchCluster(client.value, { place, scope: {}, installNamespace: systemNamespace }, () => undefined)
@@ -116,11 +124,16 @@ export async function checkForwardingOff(t: ExecutionContext, cluster: DevCluste
     diagnosis,
     new RegExp(`^default/web works over IPv6, but not over IPv4 [^]*\\soff\\son\\s${leader}\\n\\nFix:`),
   )
-  t.deepEqual(screens.model().services.find(({ key }) => key === "default/web")?.layer2, [leader], "no address moves")
+
+  await cluster.kubectl(["label", "nodes", "--all", "--overwrite", "admitted=yes"])
+  const successor = await actions.waitForArpReply(cluster, address, { not: leader, limitMs: 90_000 })
 
   await cluster.inNode(leader, "sh", ["-ec", /sysctl -w .*/.exec(diagnosis)?.[0] ?? "false"])
+  t.is(await actions.waitForArpReply(cluster, address, { not: successor, limitMs: 90_000 }), leader)
   await waitForAllBackends(cluster, address)
   await assertExitCode(t, cluster, 0, "status", "--wait", "--timeout=60s")
+  await select(null)
+  await cluster.kubectl(["label", "nodes", "--all", "admitted-"])
 }
 
 /** Lets an admission policy refuse the status of one Service. */

@@ -73,7 +73,7 @@ export async function expectCleanRecord(t: ExecutionContext, prometheus: Prometh
       if (!mayBeEmpty.test(title) && (await prometheus.query(expr)).length === 0) empty.push(title)
     return empty
   }
-  await expectSoon(t, listEmptyPanels, ["Imported routes", "BFD sessions", "BFD sessions lost"])
+  await expectSoon(t, listEmptyPanels, ["Imported routes", "Avoided Pods", "BFD sessions", "BFD sessions lost"])
 }
 
 /** Breaks one thing after the other, and expects exactly its alert. `owner` announces a layer 2 address. */

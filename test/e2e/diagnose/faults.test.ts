@@ -9,7 +9,7 @@ import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { brokenServices } from "./broken-services.ts"
-import { injectedFaults, rule } from "./injected-faults.ts"
+import { injectedFaults, rule, sh } from "./injected-faults.ts"
 import { diagnoseLab, findContradiction, listLabFindings } from "./diagnose-lab.ts"
 
 const test = labTest("bird", "birdc", "nft", "arping")
@@ -20,6 +20,8 @@ test("diagnose names each injected fault", async (t) => {
   t.timeout(300_000)
   const lab = await startTestLab(createLabLayout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
+    // proxy_arp needs forwarding. If only its node forwarded, that one would draw the addresses.
+    for (const node of lab.layout.nodes) await sh(node, "sysctl -qw net.ipv4.ip_forward=1")
     await actions.applyConfiguration(lab)
     await actions.waitForConvergence(lab)
     const web = await actions.addService(lab, "web")

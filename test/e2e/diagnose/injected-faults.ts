@@ -135,7 +135,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
         sh(
           other,
           `ip link add aside type veth peer name away; ip link set aside up; ip link set away up; ip route add table local ${web}/32 dev aside
-echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_arp`,
+echo 1 > /proc/sys/net/ipv4/conf/eth0/proxy_arp`,
         ),
       repair: () => sh(other, "ip link del aside; echo 0 > /proc/sys/net/ipv4/conf/eth0/proxy_arp"),
     },
