@@ -7,6 +7,7 @@ updates:
     cooldown: { default-days: 7 }
     commit-message: { prefix: dependencies }
     groups:
+      koffi: { patterns: [koffi, "@koromix/*"] }
       # These go into the image, and must not wait for a tool whose update fails.
       runtime: { dependency-type: production, update-types: [minor, patch] }
       # A new version of these often needs changes to the code.

@@ -1,5 +1,5 @@
 // Writes the program of the npm package into app/, for `bin/prepare.mjs`. It is bundled, because Node runs no TypeScript under
-// node_modules. koffi differs between platforms, so npm installs it as a dependency.
+// node_modules. koffi's addon differs between platforms, so npm installs it as a dependency.
 import fs from "node:fs"
 import path from "node:path"
 import { bundleProgram, licensesFile } from "../image/program.ts"

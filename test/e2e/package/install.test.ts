@@ -86,7 +86,8 @@ test("the result of `npm pack` runs in an empty project, and by npx", async (t) 
 test("a global installation from a Git URL has the same files, and runs", async (t) => {
   t.timeout(400_000)
   await createSource()
-  await type(`npm install --global --prefer-offline --allow-git=root --prefix=global git+file://${work}/source`)
+  const install = `npm install --global --prefer-offline --allow-git=root --prefix=global git+file://${work}/source`
+  t.notRegex(await type(`${install} 2>&1`), /TAR_ENTRY_ERROR|koffi/)
 
   const installed = await listFiles(`${work}/global/lib/node_modules/troupe~command`)
   t.is(installed, await listFiles(`${work}/project/node_modules/troupe~command`))

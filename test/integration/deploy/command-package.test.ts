@@ -11,7 +11,7 @@ import { formatCommandInstall } from "../../../deploy/published-passages.ts"
 import pkg from "../../../package.json" with { type: "json" }
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
-const { version, dependencies } = pkg
+const { version } = pkg
 const file = `./troupe-command-${version}.tgz`
 
 /** Starts a registry in which a stranger has a `troupe` command under every name that npm accepts for a new package. */
@@ -19,8 +19,7 @@ async function startRegistry(t: ExecutionContext): Promise<string> {
   async function answer(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
     const [, name = "", isArchive] = /^\/((?:@[a-z\d-]+%2f)?[a-z\d_-]+)(\.tgz)?$/i.exec(request.url ?? "") ?? []
     if (name === "") return void response.writeHead(404).end()
-    const described =
-      name === "koffi" ? { name, version: dependencies.koffi } : { name, version: "99.0.0", bin: { troupe: "run" } }
+    const described = { name, version: "99.0.0", bin: { troupe: "run" } }
     const files = { "package.json": JSON.stringify(described), run: "#!/bin/sh\necho stranger\n" }
     const entries = Object.entries(files).map(([path, text]) => ({
       path: `package/${path}`,

@@ -1,0 +1,10 @@
+import fs from "node:fs"
+import test from "ava"
+import pkg from "../../../package.json" with { type: "json" }
+
+// koffi itself has an install script, at which pnpm fails and npm warns. Its JavaScript is bundled.
+test("the command's package depends only on the addons of the bundled koffi", (t) => {
+  const koffi = JSON.parse(fs.readFileSync("node_modules/koffi/package.json", "utf8")) as typeof pkg
+  t.false("dependencies" in pkg)
+  t.deepEqual(pkg.optionalDependencies, koffi.optionalDependencies)
+})
