@@ -12,7 +12,7 @@ import { getIpFamily, type Ip, type IpFamily, ipFromNumber, ipToNumber, parseIp 
 import { listPrefixes } from "../../../protocols/ip-range.ts"
 import { getAddressBits, type Prefix, prefixContains } from "../../../protocols/prefix.ts"
 import type { JsonObject } from "../../../common/json.ts"
-import { findPoolsInEffect } from "./pools-in-effect.ts"
+import { findPoolsInEffect } from "../../admin/planning/pools-in-effect.ts"
 import type { PoolModel, PoolUsage, RangeModel, ServiceModel } from "./view-model.ts"
 
 const maxClaims = 256
@@ -84,7 +84,9 @@ function parseUsedPools(
   if (written.errors.length === 0) return { ...written, ignored: new Map<string, readonly PoolUsage[]>() }
   const { ordered, ignored } = findPoolsInEffect(configuration, objects, services)
   const { drafts, errors } = parse(ordered)
-  return { drafts: drafts.filter(({ name }) => !ignored.has(name)), errors, ignored }
+  const none = { reserved: 0, awaited: 0, retained: 0, excluded: 0 }
+  const usages = [...ignored].map(([name, usage]) => [name, usage.map((one) => ({ ...one, ...none }))] as const)
+  return { drafts: drafts.filter(({ name }) => !ignored.has(name)), errors, ignored: new Map(usages) }
 }
 
 function describeIgnored(usage: readonly PoolUsage[] | undefined): readonly string[] {

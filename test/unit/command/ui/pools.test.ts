@@ -1,4 +1,5 @@
 import test from "ava"
+import { buildDiagnosisIndex } from "../../../../command/admin/diagnose/diagnosis-index.ts"
 import { resourceListings } from "../../../../command/cli/commands/get-tables.ts"
 import { buildViewModel } from "../../../../command/ui/model/build-view-model.ts"
 import type { JsonObject } from "../../../../common/json.ts"
@@ -31,6 +32,25 @@ test("of two pools that overlap, the one that the controller ignores is blamed, 
     resourceListings.pool(model, () => true, []),
     [{ columns: { FREE: "ignored" } }, { columns: { FREE: "7" } }],
   )
+})
+
+test("beside a pool that is ignored, a refused request is still found, and a pending Service hears of the pools", (t) => {
+  const annotations = { "troupe.dev/additional-ips": "10.9.0.1" }
+  const services = [service("web", { ip: "10.0.0.1", pool: "used", annotations }), service("new")]
+  function predict(...pools: readonly JsonObject[]) {
+    const index = buildDiagnosisIndex({
+      ...options,
+      objects: set(...pools, ...services),
+      statuses: [],
+      silent: new Map(),
+      nowMs: 0,
+    })
+    return ["web", "new"].map((name) => index.listInputs(`default/${name}`)[0]?.allocation)
+  }
+  const [running, pending] = predict(pool("added", ["10.0.0.0/28"]), used)
+  t.deepEqual(running, predict(used)[0])
+  t.regex(JSON.stringify(running), /10\.9\.0\.1/)
+  t.is(pending?.kind, "no-valid-pools")
 })
 
 test("a pool that an edit has made overlap has the counts of its earlier version", (t) => {

@@ -4,27 +4,33 @@ import { listBlocks, parsePools } from "../../../config/pools.ts"
 import { countPoolCapacity } from "../../../decisions/allocation/capacity.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { prefixContains } from "../../../protocols/prefix.ts"
-import type { PoolUsage, ServiceModel } from "./view-model.ts"
 
 /* While a pool is invalid, the controller keeps its last valid pools. It writes the status only of those, which tells them apart. */
 
 type PoolResource = ConfigResources["pools"][number]
 
+/** What a pool's status says of one family. */
+interface ReportedUsage {
+  readonly family: "IPv4" | "IPv6"
+  readonly size: number
+  readonly assigned: number
+  readonly free: number
+}
+
 export interface PoolsInEffect {
   /** Those in effect first, and then the oldest, so that an overlap is blamed on the other pool. */
   readonly ordered: readonly PoolResource[]
   /** The pools that the controller does not use as they are written, with the usage of the version that it does use, if any. */
-  readonly ignored: ReadonlyMap<string, readonly PoolUsage[]>
+  readonly ignored: ReadonlyMap<string, readonly ReportedUsage[]>
 }
 
 const families = ["IPv4", "IPv6"] as const
 
-function readUsage(object: JsonObject | undefined): readonly PoolUsage[] {
+function readUsage(object: JsonObject | undefined): readonly ReportedUsage[] {
   const status = getObjectAt(object, "status")
   return families.flatMap((family) => {
     const [assigned = 0, free = 0] = ["assigned", "available"].map((name) => Number(status[name + family] ?? 0))
-    const none = { reserved: 0, awaited: 0, retained: 0, excluded: 0 }
-    return assigned + free > 0 ? { family, size: assigned + free, assigned, free, ...none } : []
+    return assigned + free > 0 ? { family, size: assigned + free, assigned, free } : []
   })
 }
 
@@ -32,7 +38,7 @@ function readUsage(object: JsonObject | undefined): readonly PoolUsage[] {
 export function findPoolsInEffect(
   { pools, namespaces }: ConfigResources,
   objects: readonly JsonObject[],
-  services: readonly ServiceModel[],
+  services: readonly { readonly pool?: string | undefined; readonly addresses: readonly string[] }[],
 ): PoolsInEffect {
   const stored = new Map(objects.map((object) => [getObjectAt(object, "metadata")["name"], object]))
   const users = Map.groupBy(services, ({ pool }) => pool)
