@@ -55,8 +55,7 @@ async function startDaemons(
   hasDraining: boolean,
 ) {
   const token = readToken(cluster.kubeconfig)
-  const start = async (node: number, role: "speaker" | "controller", more: readonly string[]) => {
-    const flags = ["--port=9120", "--health-probe-port=17472", ...more]
+  const start = async (node: number, role: "speaker" | "controller", flags: readonly string[] = []) => {
     const daemon = await startDaemon(cluster, program, node, { role, gossip: role === "speaker", flags })
     // The periods of the readiness probes are those of the two charts.
     const visitor = [path.join(import.meta.dirname, "footprint/visitor.ts"), program.isTroupe ? "2" : "10"]
@@ -66,17 +65,16 @@ async function startDaemons(
   }
   fs.writeFileSync("/run/secretkey", crypto.randomUUID())
   const rows = new Map<string, readonly Measured[]>()
-  const election = program.isTroupe ? ["--leader-elect=true"] : []
-  rows.set("controller", [await start(3, "controller", election)])
+  rows.set("controller", [await start(3, "controller")])
   const flags = [
     "--ml-secret-key-path=/run",
-    ...(program.isTroupe && hasDraining ? ["--connection-draining=auto"] : []),
+    ...(program.isTroupe && !hasDraining ? ["--connection-draining=false"] : []),
   ]
   const speakers = await Promise.all(nodes.map((node) => start(node, "speaker", flags)))
   rows.set("speaker", speakers)
   // Only a leader assigns addresses, so the second controller is the standby.
   await Promise.any(speakers.map((speaker) => speaker.announced()))
-  if (program.isTroupe) rows.set("standby", [await start(4, "controller", election)])
+  if (program.isTroupe) rows.set("standby", [await start(4, "controller")])
   return rows
 }
 

@@ -117,7 +117,7 @@ function print(attack: string, key: string, { beforeMiB, growthMiB, cpu, answere
 async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
   const secret = fs.mkdtempSync(path.join(tmpdir(), "troupe-hostile-"))
   fs.writeFileSync(`${secret}/secretkey`, "MDEyMzQ1Njc4OWFiY2RlZg")
-  const speakerFlags = key === "with" ? [`--ml-secret-key-path=${secret}`] : []
+  const speakerFlags = ["--connection-draining=auto", ...(key === "with" ? [`--ml-secret-key-path=${secret}`] : [])]
   const lab = await startTestLab(
     createLabLayout(`hostile${process.pid}`, 2),
     { report: console.error },

@@ -1,15 +1,17 @@
 // Measures the resource usage of the daemons in small and large clusters, against a real kube-apiserver. Needs
 // root, etcd, Go, BIRD and openssl.
 //
-//   node bin/with-node.mjs test/bench/scale.ts [--only services,bfd,bgp,nodes,controller] [--runs 5]
+//   node bin/with-node.mjs test/bench/scale.ts [--only services,bfd,bgp,nodes,controller,namespaces,sizing] [--runs 5]
 //     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
 //     --baseline DIRECTORY   also runs another checkout of Troupe
 //     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs
 //     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the parts `services`, `bgp` and `controller`
+//     --namespaces 200,2000  the sizes of the part `namespaces`
 //     --routes 2000          the size of the part `bfd`
 //     --sizes 1000,5000      the Nodes of the part `nodes`, of which at most `--speakers 5000` are in the gossip ring
 //     --limits 256,192       the memory limits of Troupe's speaker and controller in the part `nodes`, in MiB
 //
+// The part `sizing` runs Troupe under the limits that docs/reference/sizing.md has for each number of Services.
 // The programs run side by side as different nodes, unless a part says that they take turns.
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
@@ -27,9 +29,11 @@ import { type Daemon, startDaemon } from "./scale/daemon.ts"
 import { measureController } from "./scale/controller.ts"
 import { scrape, scrapesPerRun } from "./scale/request.ts"
 import { measureNodes } from "./scale/nodes.ts"
+import { measureNamespaces } from "./scale/namespaces.ts"
+import { measureSizing } from "./scale/sizing.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
-const parts = { services, bfd, bgp, nodes, controller }
+const parts = { services, bfd, bgp, nodes, controller, namespaces, sizing }
 const options = parseBenchOptions({
   only: Object.keys(parts),
   runs: 5,
@@ -37,6 +41,7 @@ const options = parseBenchOptions({
   baseline: "",
   bundles: "",
   services: [100, 5000, 10_000],
+  namespaces: [200, 2000],
   routes: 2000,
   nodes: 100,
   "max-nodes": 1000,
@@ -183,7 +188,7 @@ async function bgp(cluster: BenchCluster): Promise<void> {
     count = Math.max(count, total)
     const size = `BGP, S=${total}`
     for (const program of programs) {
-      const daemon = await startDaemon(cluster, program, 0, { gossip: true, flags: ["--port=9120"] })
+      const daemon = await startDaemon(cluster, program, 0, { gossip: true })
       await pollUntil("waiting for the routes", 300_000, async () => router().routes === count, 1000)
       for (const resource of ["servicel2statuses", "servicebgpstatuses"])
         await pollUntil(
@@ -201,6 +206,7 @@ async function bgp(cluster: BenchCluster): Promise<void> {
       await daemon.stop()
     }
   }
+  signalRouter("SIGKILL")
 }
 
 /** Gossip is off, so every Node is a candidate in every election. */
@@ -209,9 +215,7 @@ async function services(cluster: BenchCluster): Promise<void> {
   let count = 0
 
   const startSpeakers = async (size: string, which: readonly Program[]) => {
-    const daemons = await Promise.all(
-      which.map((program, node) => startDaemon(cluster, program, node, { flags: ["--port=9120"] })),
-    )
+    const daemons = await Promise.all(which.map((program, node) => startDaemon(cluster, program, node)))
     await each(daemons, async (daemon) => {
       await daemon.announced()
       await daemon.idle()
@@ -247,6 +251,14 @@ function nodes(cluster: BenchCluster): Promise<void> {
 
 function controller(cluster: BenchCluster): Promise<void> {
   return measureController(cluster, { ...options, programs, record })
+}
+
+function namespaces(cluster: BenchCluster): Promise<void> {
+  return measureNamespaces(cluster, { ...options, programs, record })
+}
+
+async function sizing(cluster: BenchCluster): Promise<void> {
+  if (programs[0] !== undefined) await measureSizing(cluster, programs[0], record)
 }
 
 async function nodeChanges(

@@ -126,8 +126,9 @@ export async function startBenchCluster() {
       await create({ ...serviceObject(index), status: {} })
     },
 
-    async hasAddress(index: number): Promise<boolean> {
-      const answer = await client.request({ verb: "get", path: pathOf(serviceObject(index)), resource: "bench" })
+    async hasAddress(service: number | LabObject): Promise<boolean> {
+      const path = pathOf(typeof service === "number" ? serviceObject(service) : service)
+      const answer = await client.request({ verb: "get", path, resource: "bench" })
       return answer.ok && JSON.stringify((answer.value as LabObject)["status"]).includes('"ingress"')
     },
 

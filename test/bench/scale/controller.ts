@@ -1,6 +1,4 @@
 // Measures a controller among many Services and pools: a new Service, a scrape and a review by the webhook. The programs take turns.
-import { execFileSync } from "node:child_process"
-import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { buildLayer2Pool } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -21,18 +19,13 @@ const burstServices = 100
 const singleServices = 10
 const reviews = 10
 
-const buildPool = (index: number) => buildLayer2Pool(`pool-${index}`, [`172.16.${index >> 4}.${16 * (index & 15)}/28`])
+export const buildPool = (index: number) =>
+  buildLayer2Pool(`pool-${index}`, [`172.16.${index >> 4}.${16 * (index & 15)}/28`])
 
 export async function measureController(
   cluster: BenchCluster,
   { programs, services, runs, record }: ControllerOptions,
 ) {
-  const flags = [
-    "--port=9120",
-    "--webhook-mode=enabled",
-    "--disable-cert-rotation",
-    `--cert-dir=${createCertificate()}`,
-  ]
   await cluster.addNodes(0, 3)
   let count = 0
   let nextIndex = 12_000
@@ -45,7 +38,7 @@ export async function measureController(
     count = total
 
     for (const program of programs) {
-      const daemon = await startDaemon(cluster, program, 0, { role: "controller", flags })
+      const daemon = await startDaemon(cluster, program, 0, { role: "controller" })
       const added: number[] = []
       async function addServices(amount: number): Promise<void> {
         const indexes = Array.from({ length: amount }, () => nextIndex++)
@@ -101,7 +94,7 @@ export async function measureController(
   }
 }
 
-async function review(daemon: Daemon): Promise<void> {
+export async function review(daemon: Daemon): Promise<void> {
   const object = buildLayer2Pool("new", ["192.0.2.0/24"]).find(({ kind }) => kind === "IPAddressPool")
   const version = { group: "metallb.io", version: "v1beta1" }
   const request = {
@@ -124,14 +117,4 @@ async function review(daemon: Daemon): Promise<void> {
     JSON.stringify({ apiVersion: "admission.k8s.io/v1", kind: "AdmissionReview", request }),
   )
   if (!answer.includes('"allowed":true')) throw new Error(`${daemon.program.name} refused the pool: ${answer}`)
-}
-
-/** Returns the directory of a new self-signed certificate. */
-function createCertificate(): string {
-  // MetalLB's webhook reads it from here, whatever `--cert-dir` says.
-  const cwd = "/run/k8s-webhook-server/serving-certs"
-  fs.mkdirSync(cwd, { recursive: true })
-  const words = "req -x509 -newkey rsa:2048 -nodes -subj /CN=webhook -keyout tls.key -out tls.crt".split(" ")
-  execFileSync("openssl", words, { cwd, stdio: "ignore" })
-  return cwd
 }

@@ -11,11 +11,12 @@ import { systemNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { apiAddress, ip, nodeAddress } from "../../support/bundled/network.ts"
 import { type BenchCluster } from "./cluster.ts"
+import { readDefaultFlags } from "../support/default-flags.ts"
 import { addNamespace } from "../../support/add-namespace.ts"
 
 export interface DaemonOptions {
   readonly role?: Role
-  /** Turns gossip on. */
+  /** Turns gossip on, and with it connection draining. */
   readonly gossip?: boolean
   /** Speakers with the same ring join each other. By default, each program has its own. */
   readonly ring?: string
@@ -27,7 +28,7 @@ export interface DaemonOptions {
 
 export type Daemon = Awaited<ReturnType<typeof startDaemon>>
 
-/** Starts a daemon on the node with the index `node`. */
+/** Starts a daemon on the node with the index `node`. Troupe has the flags of its default installation. */
 export async function startDaemon(cluster: BenchCluster, program: Program, node: number, options: DaemonOptions = {}) {
   const { role = "speaker", gossip = false, ring = program.name, limitMib, flags = [] } = options
   const netns = `node-${node}`
@@ -40,15 +41,19 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
 
   const proxy = await startProxy(cluster.kubeconfig)
   const socket = `/run/${netns}.sock`
+  const history = fs.mkdtempSync(`/run/${netns}-history-`)
   const group = createCgroup(`troupe-scale-${process.pid}-${node}`, limitMib)
   const [executable = "", ...firstArguments] = program.command(role)
   const command = [
     limitMib === undefined ? executable : copyUncached(executable, `${proxy.kubeconfig}-executable`),
     ...firstArguments,
+    ...(program.isTroupe
+      ? [...readDefaultFlags(role), `--history-dir=${history}`]
+      : ["--port=9120", "--health-probe-port=17472"]),
     `--namespace=${systemNamespace}`,
     ...(role === "speaker"
       ? [`--node-name=${netns}`, `--pod-name=pod-${node}`, ...(program.isTroupe ? ["--boot-window-seconds=0"] : [])]
-      : ["--webhook-mode=disabled"]),
+      : ["--disable-cert-rotation", `--cert-dir=${ensureCertificate()}`]),
     ...(gossip ? [`--ml-bindaddr=${nodeAddress(node)}`, `--ml-labels=ring=${ring}`] : []),
     ...(program.isTroupe ? [`--kubeconfig=${proxy.kubeconfig}`, `--debug-socket=${socket}`] : []),
     ...flags,
@@ -113,8 +118,20 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
       proxy.close()
       await pollUntil("waiting for the child processes to end", 30_000, async () => group.isEmpty())
       fs.rmdirSync(group.directory)
+      fs.rmSync(history, { recursive: true })
     },
   }
+}
+
+/** Returns the directory of the webhook's self-signed certificate. */
+function ensureCertificate(): string {
+  // MetalLB's webhook reads it from here, whatever `--cert-dir` says.
+  const cwd = "/run/k8s-webhook-server/serving-certs"
+  if (fs.existsSync(cwd)) return cwd
+  fs.mkdirSync(cwd, { recursive: true })
+  const words = "req -x509 -newkey rsa:2048 -nodes -subj /CN=webhook -keyout tls.key -out tls.crt".split(" ")
+  execFileSync("openssl", words, { cwd, stdio: "ignore" })
+  return cwd
 }
 
 /** Copies a file past the page cache, so that its pages are charged to the first cgroup that reads them. */

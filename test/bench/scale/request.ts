@@ -15,7 +15,6 @@ export async function requestDaemon(daemon: Daemon, options: https.RequestOption
   return text(response)
 }
 
-/** The daemon must have `--port=9120`. */
 export const scrape = ({ kubeconfig }: BenchCluster, daemon: Daemon): Promise<string> =>
   requestDaemon(daemon, { port: 9120, path: "/metrics", headers: { authorization: `Bearer ${readToken(kubeconfig)}` } })
 
