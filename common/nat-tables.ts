@@ -37,7 +37,7 @@ export interface PingRules {
 
 /** One table. Each call needs CAP_NET_ADMIN. A write is one transaction, and its rules act for 90 s. */
 export interface NatTableApi<Rules> {
-  /** Replaces the table. Undefined deletes it. */
+  /** Gives the table these rules, which must not be mutated afterward. Undefined deletes it. */
   write(rules: Rules | undefined): NetworkResult<void>
   renew(): NetworkResult<void>
   /** Fails with ESTALE if the kernel has not what was last written, or has a table although none was. */

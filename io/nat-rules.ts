@@ -19,9 +19,16 @@ export interface TableLayout {
   readonly sets: readonly {
     readonly name: string
     readonly type: nft.Attributes
-    readonly elements: readonly nft.Attributes[]
+    readonly elements: Iterable<nft.Attributes>
   }[]
   readonly chains: readonly Chain[]
+}
+
+/** The elements that a set loses and gains. */
+export interface SetChange {
+  readonly name: string
+  readonly removed: Iterable<nft.Attributes>
+  readonly added: Iterable<nft.Attributes>
 }
 
 /** kube-proxy's DNAT has this priority, in both of its modes. */

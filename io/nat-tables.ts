@@ -1,9 +1,9 @@
-// Writes the tables of `common/nat-tables.ts`. Each change replaces a whole table, because both change seldom.
+// Writes the tables of `common/nat-tables.ts`. A change replaces a whole table, unless only elements of its sets change.
 import { randomBytes } from "node:crypto"
 import type { NatTableApi, NatTables } from "../common/nat-tables.ts"
 import { buildAvoidanceTable } from "./avoidance-rules.ts"
 import { forgetFlows } from "./forget-flows.ts"
-import type { TableLayout } from "./nat-rules.ts"
+import type { SetChange, TableLayout } from "./nat-rules.ts"
 import {
   checkSerial,
   describeTable,
@@ -18,7 +18,7 @@ import {
   type TableId,
 } from "./nft-table.ts"
 import { addFlags, type Attributes, commitBatch, nftType } from "./nftables.ts"
-import { buildPingTable } from "./ping-rules.ts"
+import { buildPingTable, listPingChanges } from "./ping-rules.ts"
 
 const hooks = { prerouting: 0, output: 3 }
 const leaseSet = { 3: setFlags.timeout, 4: keyTypes.protocol, 5: 1, 11: BigInt(leaseMs) }
@@ -35,16 +35,28 @@ export function createNatTables(installation: string, family: TableId["family"])
     avoidance: createTable(avoidance, (ports, isOurs) =>
       buildAvoidanceTable(family, ports, isOurs ? readProven() : []),
     ),
-    ping: createTable({ name: `${installation}_ping`, family }, (rules) => buildPingTable(family, rules)),
+    ping: createTable(
+      { name: `${installation}_ping`, family },
+      (rules) => buildPingTable(family, rules),
+      listPingChanges,
+    ),
     forgetFlows: (kind, isStale) => forgetFlows(family, kind, isStale),
   }
 }
 
-/** `isOurs` tells whether the kernel still has the table of the last write. */
-function createTable<Rules>(id: TableId, build: (rules: Rules, isOurs: boolean) => TableLayout): NatTableApi<Rules> {
+/**
+ * `isOurs` tells whether the kernel still has the table of the last write. `listChanges` returns undefined if the table must be
+ * replaced.
+ */
+function createTable<Rules>(
+  id: TableId,
+  build: (rules: Rules, isOurs: boolean) => TableLayout,
+  listChanges?: (before: Rules, after: Rules) => readonly SetChange[] | undefined,
+): NatTableApi<Rules> {
   const operation = `cannot write ${describeTable(id)}`
   let serial = new Uint8Array()
   let protocols: readonly number[] = []
+  let written: Rules | undefined
 
   function commit(first: readonly Uint8Array[]) {
     serial = randomBytes(4)
@@ -59,21 +71,36 @@ function createTable<Rules>(id: TableId, build: (rules: Rules, isOurs: boolean) 
     )
   }
 
+  /** It also renews the lease. It fails unless the kernel has the table of the last write, which alone has this serial. */
+  const update = (changes: readonly SetChange[]) =>
+    commit([
+      encode(id, nftType.deleteElements, { 2: "lease" }),
+      ...encodeElements(id, nftType.deleteElements, "serial", [toElement(serial)]),
+      ...changes.flatMap(({ name, removed, added }) => [
+        ...encodeElements(id, nftType.deleteElements, name, removed),
+        ...encodeElements(id, nftType.newElements, name, added),
+      ]),
+    ])
+
+  function replace(rules: Rules | undefined) {
+    if (rules === undefined) {
+      serial = new Uint8Array()
+      return commitBatch(encodeRemoval(id), operation)
+    }
+    const layout = build(rules, checkSerial(id, serial).ok)
+    protocols = layout.protocols
+    return commit(encodeTable(id, layout))
+  }
+
   return {
     write(rules) {
-      if (rules === undefined) {
-        serial = new Uint8Array()
-        return commitBatch(encodeRemoval(id), operation)
-      }
-      const layout = build(rules, checkSerial(id, serial).ok)
-      protocols = layout.protocols
-      return commit(encodeTable(id, layout))
+      const changes = written && rules && listChanges?.(written, rules)
+      const updated = changes && update(changes)
+      const result = updated?.ok ? updated : replace(rules)
+      written = result.ok ? rules : undefined
+      return result
     },
-    renew: () =>
-      commit([
-        encode(id, nftType.deleteElements, { 2: "lease" }),
-        ...encodeElements(id, nftType.deleteElements, "serial", [toElement(serial)]),
-      ]),
+    renew: () => update([]),
     check: () => checkSerial(id, serial),
   }
 }

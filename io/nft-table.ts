@@ -60,7 +60,7 @@ export const encodeElements = (
   id: TableId,
   type: number,
   set: string,
-  elements: readonly Attributes[],
+  elements: Iterable<Attributes>,
 ): readonly Uint8Array[] =>
   Array.from(toChunks(elements, elementsPerMessage), (some) =>
     encode(id, type, { 2: set, 3: some }, type === nftType.newElements ? addFlags : 0),

@@ -1,4 +1,5 @@
 /** The rules that make a Service address answer ping. They give the request an address of this node, and the kernel replies. */
+import { isDeepStrictEqual } from "node:util"
 import type { PingRules } from "../common/nat-tables.ts"
 import {
   buildBaseChains,
@@ -7,6 +8,7 @@ import {
   hasProtocol,
   isFrom,
   isTranslated,
+  type SetChange,
   type TableLayout,
   toBytes,
   toVerdicts,
@@ -18,6 +20,38 @@ import { families } from "./pass-rules.ts"
 const echoRequests = { ipv4: 8, ipv6: 128 }
 /** For all addresses of a family together. It is the kernel's default for its other ICMP messages (`icmp_msgs_per_sec`). */
 const maxPerSecond = 1_000
+
+const toElement = (address: string): nft.Attributes => ({ 1: { 1: toBytes(address) } })
+const toAdmission = (address: string, chain: string): nft.Attributes => ({
+  1: { 1: toBytes(address) },
+  2: nft.toVerdict("goto", chain),
+})
+
+/** Returns undefined if chains change too. An address that admits only some clients has its own. */
+export function listPingChanges(before: PingRules, after: PingRules): readonly SetChange[] | undefined {
+  if (before.fallback !== after.fallback || !isDeepStrictEqual(before.interfaces, after.interfaces)) return undefined
+  const [removed, added] = [listMissing(before, after), listMissing(after, before)]
+  if (removed === undefined || added === undefined) return undefined
+  return [
+    { name: "addresses", removed: removed.values().map(toElement), added: added.values().map(toElement) },
+    {
+      name: "admitted",
+      removed: removed.values().map(toElement),
+      added: added.values().map((address) => toAdmission(address, "answer")),
+    },
+  ]
+}
+
+/** Lists the addresses that `other` lacks or treats differently. Undefined if one of them has source ranges. */
+function listMissing({ addresses }: PingRules, other: PingRules): readonly string[] | undefined {
+  const missing: string[] = []
+  for (const [address, sources] of addresses) {
+    if (isDeepStrictEqual(sources, other.addresses.get(address))) continue
+    if (sources !== "all") return undefined
+    missing.push(address)
+  }
+  return missing
+}
 
 export function buildPingTable(
   family: keyof typeof families,
@@ -33,7 +67,7 @@ export function buildPingTable(
   const drop = nft.decide("drop")
 
   const entries = [...addresses].map(([address, sources], index) => ({
-    key: { 1: toBytes(address) },
+    address,
     sources,
     chain: sources === "all" ? "answer" : `sources-${index}`,
   }))
@@ -41,11 +75,11 @@ export function buildPingTable(
   return {
     protocols: [icmp],
     sets: [
-      { name: "addresses", type: { 4: type, 5: bytes }, elements: entries.map(({ key }) => ({ 1: key })) },
+      { name: "addresses", type: { 4: type, 5: bytes }, elements: addresses.keys().map(toElement) },
       {
         name: "admitted",
         type: { 4: type, 5: bytes, ...toVerdicts },
-        elements: entries.map(({ key, chain }) => ({ 1: key, 2: nft.toVerdict("goto", chain) })),
+        elements: entries.values().map(({ address, chain }) => toAdmission(address, chain)),
       },
       {
         name: "interfaces",
