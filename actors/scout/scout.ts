@@ -3,13 +3,13 @@ import { type Member, type MembersHeader, type MembersUpdate, membersTopic } fro
 import { setOrDelete } from "../../common/collections.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { OtherHosts, ServiceKey } from "../../config/objects.ts"
-import type { ConfigSnapshot } from "../../config/snapshot.ts"
+import type { ConfigSnapshot, Pool } from "../../config/snapshot.ts"
 import { listAssignableRanges } from "../../decisions/allocation/capacity.ts"
 import { findPool } from "../../decisions/allocation/pool-index.ts"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import { createScoutTest, listNextFree } from "../../decisions/allocation/scouting.ts"
 import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { Ip } from "../../protocols/ip.ts"
+import type { Ip, IpFamily } from "../../protocols/ip.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
@@ -28,6 +28,13 @@ interface ScoutConfig {
 type Message =
   ApiMessage | MembersUpdate | OtherHostsReport | ActiveSnapshots | NodeFacts | { readonly kind: "plan-due" }
 
+interface PoolUsage {
+  /** The number of Services that have each address. */
+  readonly used: Map<Ip, number>
+  /** What the last plan found, until `used` changes. */
+  readonly free: Map<IpFamily, readonly Ip[]>
+}
+
 /** It is changed in place. */
 interface ScoutState {
   readonly config: ScoutConfig
@@ -36,6 +43,8 @@ interface ScoutState {
   snapshot?: ConfigSnapshot | undefined
   /** The pools that this node may announce, and whether it looks after each. Undefined after a change of them or of the members. */
   pools?: ReturnType<typeof listPools> | undefined
+  /** For the pools that this node looks after. Undefined after any change but that of a Service. */
+  usage?: ReadonlyMap<Pool | undefined, PoolUsage> | undefined
   /** The watch of the Services runs only while this node looks after a pool. */
   watch?: { readonly actor: ActorRef<never>; isSynced: boolean } | undefined
   hosts?: OtherHosts
@@ -43,7 +52,7 @@ interface ScoutState {
   plan?: ScoutingPlan
 }
 
-/** A plan reads all Services, so their changes are batched. */
+/** A plan reads all addresses of each changed pool, so changes are batched. */
 const planPauseMs = 1_000
 
 /** Chooses the free addresses that the layer 2 thread asks about, and reports those that other hosts have. */
@@ -66,6 +75,7 @@ export const scoutActor: Actor<ScoutConfig, ScoutState, Message> = {
 
 /** Returns true if the message may change the plan. */
 function handle(state: ScoutState, message: Message): boolean {
+  if (message.kind !== "service" && message.kind !== "plan-due") state.usage = undefined
   if (message.kind === "last-valid" || message.kind === "members") state.pools = undefined
   if (message.kind === "last-valid") state.snapshot = message.snapshot
   else if (message.kind === "members") state.members.apply(message.update)
@@ -76,6 +86,8 @@ function handle(state: ScoutState, message: Message): boolean {
   } else if (message.kind === "service") {
     const addresses = message.service && parseCurrentAddresses(message.service)
     if (isDeepStrictEqual(addresses ?? [], state.addresses.get(message.key) ?? [])) return false
+    countUsage(state, state.addresses.get(message.key) ?? [], -1)
+    countUsage(state, addresses ?? [], 1)
     setOrDelete(state.addresses, message.key, addresses)
     return state.watch?.isSynced === true
   } else if (message.kind === "synced" && state.watch !== undefined) {
@@ -83,6 +95,14 @@ function handle(state: ScoutState, message: Message): boolean {
     state.watch.isSynced = true
   } else return message.kind === "plan-due"
   return true
+}
+
+function countUsage({ usage, snapshot }: ScoutState, addresses: readonly Ip[], step: 1 | -1): void {
+  for (const ip of addresses) {
+    const { used, free } = (snapshot && usage?.get(findPool(snapshot.pools, [ip]))) ?? {}
+    if (used !== undefined) setOrDelete(used, ip, (used.get(ip) ?? 0) + step || undefined)
+    free?.clear()
+  }
 }
 
 function listPools({ config: { nodeName }, snapshot, members }: ScoutState) {
@@ -111,10 +131,17 @@ function buildPlan(state: ScoutState, context: ActorContext<Message>): ScoutingP
     state.watch = undefined
     state.addresses.clear()
   }
-  const used = Map.groupBy([...state.addresses.values()].flat(), (ip) => snapshot && findPool(snapshot.pools, [ip]))
+
+  if (state.usage === undefined) {
+    const scouted = state.pools.filter(({ isScout }) => isScout)
+    state.usage = new Map(scouted.map(({ pool }) => [pool, { used: new Map(), free: new Map() }]))
+    for (const addresses of state.addresses.values()) countUsage(state, addresses, 1)
+  }
+
   const taken = { has: (ip: Ip) => hosts?.get(ip)?.endsWith("proxied") === false }
-  const pools = state.pools.map(({ pool, family, ranges, interfaces, isScout }) => {
-    const free = isScout && state.watch?.isSynced ? listNextFree(pool, family, new Set(used.get(pool)), taken) : []
+  const pools = state.pools.map(({ pool, family, ranges, interfaces }) => {
+    const usage = state.watch?.isSynced ? state.usage?.get(pool) : undefined
+    const free = usage?.free.getOrInsertComputed(family, () => listNextFree(pool, family, usage.used, taken)) ?? []
     return { ranges, interfaces, free }
   })
   return { kind: "scouting", pools, routers: snapshot?.peers.map(({ session }) => session.address) ?? [], nodes }

@@ -15,7 +15,7 @@ export const lookAhead = 8
 export function listNextFree(
   pool: Pool,
   family: IpFamily,
-  used: ReadonlySet<Ip>,
+  used: Pick<ReadonlySet<Ip>, "has" | "keys">,
   taken: Pick<ReadonlySet<Ip>, "has">,
 ): readonly Ip[] {
   const ranges = listAssignableRanges(pool).filter((range) => range.family === family)
@@ -33,7 +33,7 @@ export function listNextFree(
     return picked
   }
 
-  const numbers = [...used].filter((address) => getIpFamily(address) === family).map(ipToNumber)
+  const numbers = [...used.keys()].filter((address) => getIpFamily(address) === family).map(ipToNumber)
   const findHighest = ({ first, last }: AddressRange) =>
     numbers.reduce((highest, number) => (number > highest && number <= last ? number : highest), first - 1n)
   const index = ranges.findLastIndex((range) => findHighest(range) >= range.first)

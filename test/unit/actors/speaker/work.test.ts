@@ -5,7 +5,7 @@ import { startCounting } from "../../../support/count-work.ts"
 const countWork = await startCounting()
 const { createAnnouncerCache, pruneDeleted, withNode } = await import("../../../../actors/announcer/cache.ts")
 const { ip, node } = await import("../../../support/announcer/objects.ts")
-const { bgpNamed, peerNamed, poolNamed } = await import("../../../support/configuration.ts")
+const { bgpNamed, l2Named, peerNamed, poolNamed } = await import("../../../support/configuration.ts")
 const { plain, put, speaker } = await import("../../../support/speaker/harness.ts")
 const { dualStack, endpointsOn, families, nodeNames } = await import("../../../support/speaker/large-cluster.ts")
 
@@ -96,4 +96,25 @@ test.serial("deleted Services leave nothing behind for a scrape", async (t) => {
   await running.pass(10_000)
   const steps = await countWork(() => running.metrics())
   t.true(steps < 500, `${steps} steps`)
+})
+
+test.serial("one more Service among ten times the Services and pools costs at most twice as much", async (t) => {
+  async function addOne(poolCount: number): Promise<number> {
+    const pools = Array.from({ length: poolCount }, (_, i) => poolNamed(`p${i}`, { addresses: [`10.1.${i}.0/24`] }))
+    const running = await speaker({
+      gossip: "off",
+      before(cluster) {
+        cluster.configure({ ...plain, pools, l2Advertisements: [l2Named("all", {})] })
+        for (let i = 0; i < 20 * poolCount; i++)
+          put(cluster, `s${i}`, `10.1.${i % poolCount}.${Math.floor(i / poolCount)}`)
+      },
+    })
+    await running.pass(5_000)
+    return countWork(async () => {
+      await running.change((cluster) => put(cluster, "new", "10.1.0.99"))
+      await running.pass(2_000)
+    })
+  }
+  const [small, large] = [await addOne(3), await addOne(30)]
+  t.true(large <= 2 * small, `${small} steps became ${large}`)
 })
