@@ -10,7 +10,8 @@ import type { IPAddressPoolSpec, LabelSelector, ParsedNamespace, ParsedResource 
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
 import { quoteGoString, formatSelector } from "./go-text.ts"
 import { findOverlapping, isOverlap } from "./overlaps.ts"
-import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateSelector } from "./selector.ts"
+import { findDuplicate, findDuplicateSelector, validateSelector } from "./selector.ts"
+import { selectByLabels } from "./label-index.ts"
 import { readReservations, type Reservations, reservationsAnnotation } from "./reservations.ts"
 import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
@@ -237,9 +238,7 @@ function readAllocation(
   check("namespaceSelectors", "namespace", namespaceSelectors)
   check("serviceSelectors", "service", serviceSelectors)
 
-  const selected = namespaces
-    .filter(({ labels }) => matchesAnySelector(namespaceSelectors, labels))
-    .map(({ name }) => name)
+  const selected = selectByLabels(namespaces, namespaceSelectors).map(({ name }) => name)
   // An empty `serviceAllocation` matches every Service. Such a pool is still preferred over pools that omit the field.
   const isUnrestricted = named.length + namespaceSelectors.length + serviceSelectors.length === 0
   return omitUndefined({
