@@ -52,6 +52,8 @@ export class RetentionStore {
   #stored: StoredConfigMap | undefined
   /** The lines of `assignments` in `#stored` that are a later release's. */
   #unknown: ParsedRecords["unknown"] = []
+  /** The same for `history`. */
+  #unknownHistory: readonly string[] = []
   #hasRead = false
   #isExpected: boolean
   #isStale = true
@@ -152,9 +154,11 @@ export class RetentionStore {
     const claims = parseStoredClaims(data)
     const base = [...parseStoredClaims(before)].filter(([key]) => records.has(key) || (isIntact && !mentioned.has(key)))
     table.merge(new Map(base), claims, nowMs, this.#hasRead || !this.#describesCluster(records))
-    table.history.merge(parseAddressHistory(data?.["history"] ?? "").tenures)
+    const history = parseAddressHistory(data?.["history"] ?? "")
+    table.history.merge(history.tenures)
     table.history.endMissing((key) => this.#cluster.findService(key) !== undefined, nowMs)
     this.#unknown = unknown
+    this.#unknownHistory = history.unknown
     this.#hasRead = true
 
     if (isNewerFormat(data) && !isNewerFormat(before)) {
@@ -190,7 +194,7 @@ export class RetentionStore {
     const revision = this.#revision
     if (!this.#canWrite || revision === this.#savedRevision) return
     const stored = this.#stored?.data
-    const data = formatStoredRecords(table, stored, this.#unknown)
+    const data = formatStoredRecords(table, stored, this.#unknown, this.#unknownHistory)
     // A backup tool skips a ConfigMap that exists, so there is none until it has something to say. That includes `0s`, so that
     // `troupe addresses import` can refuse.
     const isNeeded = stored !== undefined || table.claims.size > 0 || table.retentionMs === 0
@@ -207,6 +211,7 @@ export class RetentionStore {
         )
       this.#stored = { data, resourceVersion: result.value }
       if (this.#unknown.length > 0) this.#unknown = parseAddressRecords(data["assignments"] ?? "").unknown
+      if (this.#unknownHistory.length > 0) this.#unknownHistory = parseAddressHistory(data["history"] ?? "").unknown
       this.#isExpected = true
     }
     this.#savedRevision = revision

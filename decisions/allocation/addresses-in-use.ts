@@ -1,7 +1,8 @@
+import { lowerBound } from "../../common/collections.ts"
 import type { ConfigResources, ParsedService } from "../../config/objects.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
-import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
-import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
+import { getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "../../protocols/ip.ts"
+import { parsePrefix } from "../../protocols/prefix.ts"
 import { getSourceText } from "../../config/peer-sources.ts"
 
 /** What else uses an address. */
@@ -86,12 +87,19 @@ export function findConfiguredAddresses(resources: ConfigResources): AddressesIn
 
   // Find the network and broadcast addresses of the nodes' subnets.
   // Node objects have no netmasks, so guess from the pools' CIDRs.
+  const nodeIps = nodes.flatMap(({ internalIPs }) => internalIPs)
+  const numbers = new Map(
+    Map.groupBy(nodeIps, getIpFamily)
+      .entries()
+      .map(([family, ips]) => [family, ips.map(ipToNumber).sort((a, b) => (a < b ? -1 : 1))]),
+  )
   for (const subnet of pools.flatMap(({ spec }) => spec.addresses.flatMap((text) => parsePrefix(text) ?? []))) {
     const { family, length, text } = subnet
     // Assume that a CIDR is a whole node subnet if it is at least a /24 (IPv6: /64) and contains a node's address.
     if (length > (family === "ipv4" ? 24 : 64)) continue
-    if (!nodes.some(({ internalIPs }) => internalIPs.some((ip) => prefixContains(subnet, ip)))) continue
     const { first, last } = getPrefixBounds(subnet)
+    const sorted = numbers.get(family) ?? []
+    if (lowerBound(sorted, first) === lowerBound(sorted, last + 1n)) continue
     addUse(uses, "host", [ipFromNumber(first, family)], `the network address of the node subnet ${text}`)
     if (family === "ipv4")
       addUse(uses, "host", [ipFromNumber(last, family)], `the broadcast address of the node subnet ${text}`)

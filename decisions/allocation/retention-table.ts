@@ -23,6 +23,9 @@ const narrow = (claim: StoredClaim, keep: (address: Ip) => boolean): StoredClaim
   addresses: claim.addresses.filter(keep),
 })
 
+const countBytes = (key: ServiceKey, claims: readonly StoredClaim[]): number =>
+  claims.reduce((sum, claim, index) => sum + countClaimBytes(key, claim, index), 0)
+
 /**
  * The addresses that each Service has and has had, by namespace and name. A Service's claims are newest first, and each of its
  * addresses is in only one. Times are Unix milliseconds.
@@ -38,6 +41,8 @@ export class RetentionTable {
   nextExpiryMs = Number.POSITIVE_INFINITY
   readonly history = new TenureLog()
   readonly #claims = new Map<ServiceKey, readonly StoredClaim[]>()
+  /** The room that all claims take in their ConfigMap. */
+  #bytes = 0
   readonly #byAddress = new Map<Ip, readonly AddressRetention[]>()
   /** The Services that have a claim with a deadline. */
   readonly #timed = new Set<ServiceKey>()
@@ -198,17 +203,18 @@ export class RetentionTable {
    */
   prune(nowMs: number): void {
     this.history.prune(nowMs)
-    const namespaces = new Set(this.#claims.keys().map(getNamespace))
-    for (const namespace of this.#usage.keys()) if (!namespaces.has(namespace)) this.#usage.delete(namespace)
+    this.#pruneUsage()
     const remove = (key: ServiceKey, claim: StoredClaim) =>
       this.#set(key, this.#claims.get(key)?.filter((other) => !isDeepStrictEqual(other, claim)) ?? [], nowMs)
+    for (const [key, claims] of this.#claims)
+      for (const claim of claims)
+        if (claim.cause === "retained" && nowMs - claim.sinceMs >= this.retentionMs) remove(key, claim)
+    if (this.#bytes <= maxRecordBytes) return
+
     const all: { key: ServiceKey; claim: StoredClaim; bytes: number; place: number }[] = []
     for (const [key, claims] of this.#claims)
       for (const [index, claim] of claims.entries())
-        if (claim.cause === "retained" && nowMs - claim.sinceMs >= this.retentionMs) remove(key, claim)
-        else all.push({ key, claim, bytes: countClaimBytes(key, claim, index), place: hasDeadline(claim) ? -1 : 0 })
-    if (all.reduce((sum, { bytes }) => sum + bytes, 0) <= maxRecordBytes) return
-
+        all.push({ key, claim, bytes: countClaimBytes(key, claim, index), place: hasDeadline(claim) ? -1 : 0 })
     const counts = new Map<string, number>()
     for (const entry of all.sort((a, b) => b.claim.sinceMs - a.claim.sinceMs)) {
       if (entry.claim.cause !== "retained") continue
@@ -222,6 +228,14 @@ export class RetentionTable {
       this.evictions++
       remove(key, claim)
     }
+  }
+
+  #pruneUsage(): void {
+    const unused = new Set<string>()
+    for (const [namespace, { held }] of this.#usage) if (held === 0) unused.add(namespace)
+    if (unused.size === 0) return
+    for (const key of this.#claims.keys()) unused.delete(getNamespace(key))
+    for (const namespace of unused) this.#usage.delete(namespace)
   }
 
   get #bindingMs(): number {
@@ -258,6 +272,7 @@ export class RetentionTable {
     if (isDeepStrictEqual(before, claims)) return
 
     this.revision++
+    this.#bytes += countBytes(key, claims) - countBytes(key, before)
     const usage = this.#usage.get(getNamespace(key)) ?? { held: 0, peak: 0 }
     usage.held -= this.listHeld(key).length
     setOrDelete(this.#claims, key, claims.length > 0 ? claims : undefined)

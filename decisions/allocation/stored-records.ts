@@ -1,5 +1,4 @@
 import { formatDuration } from "../../common/duration.ts"
-import { parseAddressHistory } from "../../config/address-history.ts"
 import { formatAddressRecords, maxRecordBytes, maxStoredBytes, type UnknownLine } from "../../config/address-records.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 import { formatStoredClaims } from "../../config/stored-claims.ts"
@@ -11,12 +10,14 @@ const maxHistoryBytes = 300_000
 
 /**
  * Returns the content of the ConfigMap for a table. What this release does not know of `stored` stays: other keys, and the lines
- * `unknown` of `assignments`. The displaced Services, the other claims and then the history get the room that is left.
+ * `unknown` of `assignments` and `unknownHistory` of `history`. The displaced Services, the other claims and then the history get
+ * the room that is left.
  */
 export function formatStoredRecords(
   table: RetentionTable,
   stored: ConfigMapData | undefined,
   unknown: readonly UnknownLine[],
+  unknownHistory: readonly string[],
 ): ConfigMapData {
   const { displaced, claims, history, ...others } = stored ?? {}
   // Only in a pool that assigns on request can a changed request change what a restored Service gets.
@@ -33,9 +34,7 @@ export function formatStoredRecords(
 
   setText("displaced", displaced, texts.displaced)
   setText("claims", claims, texts.claims)
-  const foreign = parseAddressHistory(history ?? "")
-    .unknown.map((line) => `${line}\n`)
-    .join("")
+  const foreign = unknownHistory.map((line) => `${line}\n`).join("")
   const room = Math.min(maxHistoryBytes, countLeft() - foreign.length)
   setText("history", history, foreign + (table.retentionMs > 0 ? table.history.format(room) : ""))
   return data

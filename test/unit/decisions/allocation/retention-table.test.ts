@@ -34,7 +34,7 @@ test("displaced claims are all saved, and the history gets the room that is left
     for (let i = 0; i < count; i++) table.update(service(`team-${i % 100}/application-${i}`), at(network, i), network)
   }
   table.prune(3)
-  const stored = formatStoredRecords(table, undefined, [])
+  const stored = formatStoredRecords(table, undefined, [], [])
   const claims = [...parseStoredClaims(stored).values()].flat()
   t.is(claims.filter(({ cause }) => cause === "displaced").length, count)
   t.true(Object.values(stored).join("").length <= maxStoredBytes)
