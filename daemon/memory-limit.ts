@@ -2,11 +2,11 @@ const mib = 2 ** 20
 /** The minimum memory limit. With 2,000 Services, a speaker worked at this limit, and stalled at 96 MiB. */
 const minMib = 128
 
-/** Returns the memory limit that each daemon needs for this many Services, after the peaks in docs/reference/comparison.md. */
+/** Returns the memory limit that each daemon needs for this many Services, after the peaks in docs/reference/sizing.md. */
 export function estimateMemoryMib(serviceCount: number): { readonly speaker: number; readonly controller: number } {
   // With less, a flood of its webhook can get the controller killed (docs/reference/security.md).
   if (serviceCount <= 1_000) return { speaker: minMib, controller: 192 }
-  return serviceCount <= 5_000 ? { speaker: 256, controller: 384 } : { speaker: 320, controller: 512 }
+  return serviceCount <= 5_000 ? { speaker: 320, controller: 384 } : { speaker: 512, controller: 512 }
 }
 
 /**

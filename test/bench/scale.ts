@@ -11,7 +11,8 @@
 //     --sizes 1000,5000      the Nodes of the part `nodes`, of which at most `--speakers 5000` are in the gossip ring
 //     --limits 256,192       the memory limits of Troupe's speaker and controller in the part `nodes`, in MiB
 //
-// The part `sizing` runs Troupe under the limits that docs/reference/sizing.md has for each number of Services.
+// The part `sizing` runs Troupe under the limits that docs/reference/sizing.md has for each number of Services, from the
+// least of `--services` on.
 // The programs run side by side as different nodes, unless a part says that they take turns.
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
@@ -258,7 +259,7 @@ function namespaces(cluster: BenchCluster): Promise<void> {
 }
 
 async function sizing(cluster: BenchCluster): Promise<void> {
-  if (programs[0] !== undefined) await measureSizing(cluster, programs[0], record)
+  if (programs[0] !== undefined) await measureSizing(cluster, programs[0], Math.min(...options.services), record)
 }
 
 async function nodeChanges(

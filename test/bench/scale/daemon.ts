@@ -96,6 +96,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     apiBytes: proxy.receivedBytes,
     workingSetMib: group.workingSetMib,
     peakMib: group.peakMib,
+    majorFaults: group.majorFaults,
     memoryMib: (field: "VmRSS" | "VmHWM"): number => readMemoryMib(proc(""), field),
     resetPeak: () => fs.writeFileSync(proc("clear_refs"), "5"),
     announced: (count = 1) =>
@@ -175,6 +176,8 @@ export function createCgroup(name: string, limitMib?: number) {
     /** The most that counted against a memory limit. */
     peakMib: (): number =>
       numberIn(path.join(directory, isV2 ? "memory.peak" : "memory.max_usage_in_bytes"), "") / 2 ** 20,
+    /** Loading the executable takes a few hundred. More mean that the kernel evicts it to stay within the limit. */
+    majorFaults: (): number => numberIn(path.join(directory, "memory.stat"), "pgmajfault"),
     /** As the kubelet computes it for `kubectl top`: usage minus inactive file pages. */
     workingSetMib: (): number =>
       (numberIn(path.join(directory, isV2 ? "memory.current" : "memory.usage_in_bytes"), "") -

@@ -102,6 +102,7 @@ async function measureSpeaker(cluster: BenchCluster, speaker: Daemon, ring: Ring
     await recordCpu("a Node is tainted and back", taintOne)
   }
   record("peak of the cgroup, MiB", speaker.peakMib())
+  record("major page faults", speaker.majorFaults())
   record("peak RSS, MiB", speaker.memoryMib("VmHWM"))
 }
 

@@ -1,6 +1,7 @@
 // Runs both daemons under the memory limits that sizing.md recommends for each number of Services. The speaker announces all
 // Services by layer 2 and BGP, and there is a pool for each ten. A daemon that is killed ends the run with an error.
 import fs from "node:fs"
+import { setTimeout } from "node:timers/promises"
 import { pollUntil } from "../../../lab/wait.ts"
 import type { Program } from "../../support/bundled/program.ts"
 import { buildPeering, signalRouter, startRouter } from "../../support/bundled/router.ts"
@@ -22,6 +23,7 @@ function readLimits() {
 export async function measureSizing(
   cluster: BenchCluster,
   program: Program,
+  minServices: number,
   record: (row: string, daemon: Daemon, value: number) => void,
 ): Promise<void> {
   await cluster.addNodes(0, 100)
@@ -29,7 +31,7 @@ export async function measureSizing(
   for (const object of buildPeering()) await cluster.create(object)
 
   let count = 0
-  for (const { total, speakerMib, controllerMib } of readLimits()) {
+  for (const { total, speakerMib, controllerMib } of readLimits().filter((row) => row.total >= minServices)) {
     await cluster.addServices(count, total)
     await cluster.store(Array.from({ length: (total - count) / 10 }, (_, i) => buildPool(count / 10 + i)).flat())
     count = total
@@ -50,15 +52,17 @@ export async function measureSizing(
     await cluster.requestService(0)
     await waitFor("an address", () => cluster.hasAddress(0))
     await Promise.all([scrape(cluster, speaker), scrape(cluster, controller), review(controller)])
+    // The controller saves its records by then. A speaker that looks after 1,000 pools is never idle.
+    await setTimeout(30_000)
 
     for (const [role, daemon] of [
       [`speaker with ${speakerMib}Mi`, speaker],
       [`controller with ${controllerMib}Mi`, controller],
     ] as const) {
-      await daemon.idle()
       record(`S=${total}, ${role}: peak of the cgroup, MiB`, daemon, daemon.peakMib())
       record(`S=${total}, ${role}: peak RSS, MiB`, daemon, daemon.memoryMib("VmHWM"))
       record(`S=${total}, ${role}: working set, MiB`, daemon, daemon.workingSetMib())
+      record(`S=${total}, ${role}: major page faults`, daemon, daemon.majorFaults())
       await daemon.stop()
     }
   }
