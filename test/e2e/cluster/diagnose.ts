@@ -103,7 +103,12 @@ export async function checkForwardingOff(t: ExecutionContext, cluster: DevCluste
   // Until the views are checked, the address has nowhere to go.
   const select = (nodeSelectors: object | null) =>
     cluster.kubectl([
-      ...["--namespace", systemNamespace, "patch", "l2advertisement", "segment", "--type=merge"],
+      "--namespace",
+      systemNamespace,
+      "patch",
+      "l2advertisement",
+      "segment",
+      "--type=merge",
       `--patch=${JSON.stringify({ spec: { nodeSelectors } })}`,
     ])
   await cluster.kubectl(["label", "node", leader, "admitted=yes"])
