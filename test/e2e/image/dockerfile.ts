@@ -17,7 +17,7 @@ function buildBaseImage(): void {
   if (!fs.existsSync(root)) {
     fs.rmSync(`${root}.partial`, { recursive: true, force: true })
     // An interrupted debootstrap would leave its mounts behind.
-    run("unshare", "--mount", "debootstrap", "--variant=minbase", "bookworm", `${root}.partial`)
+    run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=libatomic1", "bookworm", `${root}.partial`)
     fs.renameSync(`${root}.partial`, root)
   }
   const npm = fs.realpathSync(execFileSync("sh", ["-c", "command -v npm"], { encoding: "utf8" }).trim())
