@@ -1,9 +1,6 @@
 // Checks Node's version, and runs a script with Troupe's flags. This file is plain JavaScript, so that an older Node gets to the check.
-import { createRequire } from "node:module"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-
-const require = createRequire(import.meta.url)
 
 if (Number.parseInt(process.versions.node, 10) < 26) {
   process.stderr.write(
@@ -28,7 +25,8 @@ export function becomeNode(scriptArgs) {
   if (process.platform === "win32") {
     // Windows cannot replace a process. Its console sends Ctrl-C to the child too, so the parent only waits.
     process.on("SIGINT", () => undefined)
-    const { status, error } = require("node:child_process").spawnSync(process.execPath, args, { stdio: "inherit" })
+    const { spawnSync } = process.getBuiltinModule("node:child_process")
+    const { status, error } = spawnSync(process.execPath, args, { stdio: "inherit" })
     if (error) throw error
     process.exit(status ?? 1)
   }

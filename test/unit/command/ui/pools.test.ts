@@ -53,6 +53,13 @@ test("beside a pool that is ignored, a refused request is still found, and a pen
   t.is(pending?.kind, "no-valid-pools")
 })
 
+test("while the pools are invalid, a Service of a pool that was deleted is not said to lose its address", (t) => {
+  const kept = service("kept", { ip: "10.0.1.1", pool: "deleted" })
+  const objects = set(pool("added", ["10.0.0.0/28"]), pool("renamed", ["10.0.1.0/29"]), used, kept)
+  const index = buildDiagnosisIndex({ ...options, objects, statuses: [], silent: new Map(), nowMs: 0 })
+  t.is(index.listInputs("default/kept")[0]?.allocation.kind, "no-valid-pools")
+})
+
 test("a pool that an edit has made overlap has the counts of its earlier version", (t) => {
   const other = service("other", { ip: "10.0.1.1", pool: "edited" })
   for (const range of ["10.0.0.0/28", "10.0.0.0/30"]) {
