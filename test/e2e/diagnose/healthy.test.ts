@@ -59,6 +59,9 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
       }
     const shapes = otherShapes()
     for (const object of shapes) await lab.kube.apply(object)
+    // A sharing key is rightly said to share nothing while the other Service has no address.
+    for (const { metadata } of shapes)
+      await pollUntil("waiting for an address", 30_000, () => actions.readServiceAddress(lab, metadata.name))
 
     const all = 3 + shapes.length
     await isQuiet(t, lab, all)

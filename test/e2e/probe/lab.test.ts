@@ -9,7 +9,7 @@ import { createLabLayout } from "../../../lab/layout.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
-import { until } from "../../support/until.ts"
+import { eventually, until } from "../../support/until.ts"
 
 /** Use the full path, because an npm package shadows `nft` on the PATH. */
 const filterProgram = "/usr/sbin/nft"
@@ -37,8 +37,12 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
       t.like(answers, { interface: "eth0", byUnicast: undefined })
       t.deepEqual([...macs(answers?.byBroadcast.replies ?? [])], [macOf(leader)])
     }
-    const clientsProbe = await see(lab, leader, "default/web", "clients")
-    t.deepEqual([...new Set(clientsProbe.map(({ client }) => client))], [lab.layout.client.address])
+    // The client's first request may precede the announcement, from which the client then learns the MAC.
+    await actions.waitForArpReply(lab, web)
+    await eventually(t, async (t) => {
+      const clients = await see(lab, leader, "default/web", "clients")
+      t.deepEqual([...new Set(clients.map(({ client }) => client))], [lab.layout.client.address])
+    })
     t.like((await see(lab, requester, "default/web", "ingress"))[0], {
       outcome: "accepted",
       port: 80,
