@@ -3,9 +3,10 @@ import type { Ip } from "../../protocols/ip.ts"
 
 /**
  * The schedule of gratuitous ARP and NDP announcements on an interface. As in MetalLB, a new address gets a burst at 0,
- * 1.1, 2.2, 3.3 and 4.4 seconds, in case frames are lost.
+ * 1.1, 2.2, 3.3 and 4.4 seconds, in case frames are lost. The functions here change it in place and return it, because a copy
+ * for each batch would keep the thread from answering.
  */
-export type AnnouncementBursts = ReadonlyMap<Ip, Burst>
+export type AnnouncementBursts = Map<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
@@ -24,47 +25,44 @@ export function updateBursts(
   newAddresses: ReadonlySet<Ip>,
   nowMs: number,
 ): AnnouncementBursts {
-  const next = new Map(bursts)
-  for (const ip of oldAddresses) if (!newAddresses.has(ip)) next.delete(ip)
-  for (const ip of newAddresses) if (!oldAddresses.has(ip)) next.set(ip, { left: burstsPerAddress, dueMs: nowMs })
-  return next
+  for (const ip of oldAddresses) if (!newAddresses.has(ip)) bursts.delete(ip)
+  for (const ip of newAddresses) if (!oldAddresses.has(ip)) bursts.set(ip, { left: burstsPerAddress, dueMs: nowMs })
+  return bursts
 }
 
 /** Schedules another series of gratuitous ARP or NDP packets for addresses that this node already announces. */
 export function restartBursts(bursts: AnnouncementBursts, ips: readonly Ip[], nowMs: number): AnnouncementBursts {
-  const next = new Map(bursts)
   // Restart each address's series of gratuitous ARP or NDP packets, but as if the first packet were already sent.
   // An address with a full series left counts as new and is sent first.
   // These repeats must not delay the addresses that really are new.
-  for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
-  return next
+  for (const ip of ips)
+    bursts.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
+  return bursts
 }
 
 /** Queues one immediate gratuitous announcement for each address. Announcements that are already scheduled do not change. */
 export function queueBursts(bursts: AnnouncementBursts, ips: readonly Ip[]): AnnouncementBursts {
-  const next = new Map(bursts)
-  for (const ip of ips) next.set(ip, { left: 0, dueMs: Infinity, ...bursts.get(ip), hasExtra: true })
-  return next
+  for (const ip of ips) bursts.set(ip, { left: 0, dueMs: Infinity, ...bursts.get(ip), hasExtra: true })
+  return bursts
 }
 
 /** Puts the next repeat for each address off until one interval from now. No announcement is dropped. */
 export function postponeBursts(bursts: AnnouncementBursts, ips: readonly Ip[], nowMs: number): AnnouncementBursts {
-  const next = new Map(bursts)
   for (const ip of ips) {
     const burst = bursts.get(ip)
     // One that is due has not been sent yet, and clients may be waiting for it.
     if (burst !== undefined && burst.dueMs > nowMs)
-      next.set(ip, { ...burst, dueMs: Math.max(burst.dueMs, nowMs + burstIntervalMs) })
+      bursts.set(ip, { ...burst, dueMs: Math.max(burst.dueMs, nowMs + burstIntervalMs) })
   }
-  return next
+  return bursts
 }
 
 /** Puts off every repeat, even one that is overdue. A new address is still announced at once. */
 export function postponeRepeats(bursts: AnnouncementBursts, nowMs: number): AnnouncementBursts {
-  const next = new Map(bursts)
   for (const [ip, burst] of bursts)
-    if (burst.left < burstsPerAddress) next.set(ip, { ...burst, dueMs: Math.max(burst.dueMs, nowMs + burstIntervalMs) })
-  return next
+    if (burst.left < burstsPerAddress)
+      bursts.set(ip, { ...burst, dueMs: Math.max(burst.dueMs, nowMs + burstIntervalMs) })
+  return bursts
 }
 
 /**
@@ -77,31 +75,36 @@ export function takeDueAnnouncements(
   repeatMs?: number,
   trySend: (ip: Ip) => boolean = () => true,
 ): { readonly due: readonly Ip[]; readonly bursts: AnnouncementBursts; readonly isLimited: boolean } {
-  const due: Ip[] = []
-  const next = new Map(bursts)
-  for (const turn of ["new", "repeat"]) {
-    for (const [ip, { left, dueMs, hasExtra }] of bursts) {
-      if (due.length === batchSize) break
-      const isDue = dueMs <= nowMs || hasExtra === true
-      const kind = left === burstsPerAddress ? "new" : "repeat"
-      if (!isDue || kind !== turn) continue
-      if (!trySend(ip)) return { due, bursts: next, isLimited: true }
-      due.push(ip)
-      // Reinserting moves the address to the end of the queue.
-      next.delete(ip)
-      if (dueMs === Infinity) continue
-      if (dueMs > nowMs) next.set(ip, { left, dueMs })
-      else if (left > 1) next.set(ip, { left: left - 1, dueMs: nowMs + burstIntervalMs })
-      else if (repeatMs !== undefined) next.set(ip, { left: 0, dueMs: nowMs + repeatMs })
-    }
+  const first: [Ip, Burst][] = []
+  const repeated: [Ip, Burst][] = []
+  for (const entry of bursts) {
+    const { left, dueMs, hasExtra } = entry[1]
+    const turn = left === burstsPerAddress ? first : repeated
+    if ((dueMs <= nowMs || hasExtra === true) && turn.length < batchSize) turn.push(entry)
+    if (first.length === batchSize) break
   }
-  return { due, bursts: next, isLimited: false }
+
+  const due: Ip[] = []
+  for (const [ip, { left, dueMs }] of [...first, ...repeated].slice(0, batchSize)) {
+    if (!trySend(ip)) return { due, bursts, isLimited: true }
+    due.push(ip)
+    // Reinserting moves the address to the end of the queue.
+    bursts.delete(ip)
+    if (dueMs === Infinity) continue
+    if (dueMs > nowMs) bursts.set(ip, { left, dueMs })
+    else if (left > 1) bursts.set(ip, { left: left - 1, dueMs: nowMs + burstIntervalMs })
+    else if (repeatMs !== undefined) bursts.set(ip, { left: 0, dueMs: nowMs + repeatMs })
+  }
+  return { due, bursts, isLimited: false }
 }
 
 /** Returns the time until the next announcement, or undefined if none is scheduled. */
 export function getNextBurstDelayMs(bursts: AnnouncementBursts, nowMs: number): number | undefined {
   if (bursts.size === 0) return undefined
   let firstMs = Number.POSITIVE_INFINITY
-  for (const { dueMs, hasExtra } of bursts.values()) firstMs = Math.min(firstMs, hasExtra === true ? nowMs : dueMs)
-  return Math.max(0, firstMs - nowMs)
+  for (const { dueMs, hasExtra } of bursts.values()) {
+    if (dueMs <= nowMs || hasExtra === true) return 0
+    firstMs = Math.min(firstMs, dueMs)
+  }
+  return firstMs - nowMs
 }

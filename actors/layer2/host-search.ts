@@ -39,8 +39,10 @@ const maxNeighbors = 8_192
 
 /** Asks whether other hosts have the plan's free addresses or this node's own. A new address is held back until that is known. */
 export class HostSearch {
-  plan: Omit<ScoutingPlan, "kind"> = { pools: [], routers: [], nodes: [] }
   readonly inquiries: Inquiries
+  #plan: Omit<ScoutingPlan, "kind"> = { pools: [], routers: [], nodes: [] }
+  /** The free addresses of all pools in the plan. */
+  #free: ReadonlySet<Ip> = new Set()
   readonly #context: SearchContext
   /** The addresses of this node's table that have not been asked about, and when that is due. */
   readonly #gained = new Map<Ip, number>()
@@ -53,6 +55,11 @@ export class HostSearch {
   constructor(context: SearchContext) {
     this.#context = context
     this.inquiries = new Inquiries(context)
+  }
+
+  setPlan(plan: ScoutingPlan): void {
+    this.#plan = plan
+    this.#free = new Set(plan.pools.flatMap(({ free }) => free))
   }
 
   /** Returns the update without the addresses that are held back. */
@@ -107,13 +114,14 @@ export class HostSearch {
     const { asked, running } = this.inquiries
     const [hosts, suspected] = [new Map<Ip, string>(), new Set<Ip>()]
     // What is held back comes first, because the report has a limit.
-    const free = this.plan.pools.flatMap((pool) => pool.free)
-    const answered = [...this.#held.keys(), ...this.#subjects, ...free].filter((ip) => asked.get(ip)?.macs.size)
+    const answered = [...this.#held.keys()].filter((ip) => asked.get(ip)?.macs.size)
+    for (const [ip, { macs }] of asked)
+      if (macs.size > 0 && (this.#subjects.has(ip) || this.#free.has(ip))) answered.push(ip)
     if (answered.length === 0) return { hosts, suspected }
 
     const { nodes, routers } = this.#findKnownMacs()
     const isNode = (mac: string) => nodes.has(mac) || isSpeakerMac(node, mac)
-    const isOwn = (ip: Ip) => node.table.entries.has(ip) || this.plan.nodes.includes(ip)
+    const isOwn = (ip: Ip) => node.table.entries.has(ip) || this.#plan.nodes.includes(ip)
     for (const [pool, addresses] of Map.groupBy(new Set(answered), (ip) => this.#findPool(ip))) {
       if (pool === undefined) continue
       const known = new Map(asked.entries().filter(([ip]) => isInPool(pool, ip)))
@@ -144,7 +152,7 @@ export class HostSearch {
     const toMacs = (ips: readonly string[]) => new Set(ips.flatMap((ip) => macs.get(ip) ?? []).map(formatMac))
     const routes = [host?.defaultRoutes("ipv4"), host?.defaultRoutes("ipv6")]
     const gateways = routes.flatMap((found) => (found?.ok ? found.value.map(({ gateway }) => gateway) : []))
-    return { nodes: toMacs(this.plan.nodes), routers: toMacs([...this.plan.routers, ...gateways]) }
+    return { nodes: toMacs(this.#plan.nodes), routers: toMacs([...this.#plan.routers, ...gateways]) }
   }
 
   /** Asks the question that has waited longest, forgets those that no longer matter, and returns when to look again. */
@@ -154,17 +162,21 @@ export class HostSearch {
     const getRefreshMs = (ip: Ip) => (asked.get(ip)?.askedMs ?? -refreshMs) + refreshMs
     // In IPVS mode, a node's kernel may answer for a Service, so its MAC must be known.
     if (!knowsNodeMacs(node)) this.#gained.clear()
-    const own = knowsNodeMacs(node)
-      ? [...this.#subjects].filter((ip) => node.table.entries.get(ip)?.role === "own")
-      : []
-    const again = [...this.plan.pools.flatMap(({ free }) => free), ...own.filter((ip) => asked.get(ip)?.macs.size)]
-    const wanted = new Map([...again.map((ip) => [ip, getRefreshMs(ip)] as const), ...this.#gained.entries().take(1)])
-    for (const [ip, { askedMs }] of asked)
-      if (nowMs >= askedMs + 2 * refreshMs && !wanted.has(ip) && asked.delete(ip)) this.#subjects.delete(ip)
+    const [gained] = this.#gained
+    let [ip, dueMs] = gained ?? [undefined, Infinity]
+    function consider(one: Ip): void {
+      if (one !== gained?.[0] && getRefreshMs(one) < dueMs) [ip, dueMs] = [one, getRefreshMs(one)]
+    }
+    for (const one of this.#free) consider(one)
+    for (const [one, { askedMs, macs }] of asked) {
+      const isContested = macs.size > 0 && this.#subjects.has(one) && node.table.entries.get(one)?.role === "own"
+      if (isContested && knowsNodeMacs(node)) consider(one)
+      else if (nowMs >= askedMs + 2 * refreshMs && !this.#free.has(one) && one !== gained?.[0] && asked.delete(one))
+        this.#subjects.delete(one)
+    }
 
-    const [[ip, dueMs] = []] = [...wanted].sort(([, a], [, b]) => a - b)
-    if (ip === undefined || dueMs === undefined || dueMs > nowMs)
-      return dueMs ?? (asked.size > 0 ? nowMs + refreshMs : Infinity)
+    if (ip === undefined) return asked.size > 0 ? nowMs + refreshMs : Infinity
+    if (dueMs > nowMs) return dueMs
     this.#gained.delete(ip)
     const pool = this.#findPool(ip)
     if (pool !== undefined) this.#ask(node, ip, pool, asked.get(ip)?.macs.size ? "thorough" : "once", nowMs)
@@ -178,7 +190,7 @@ export class HostSearch {
   }
 
   #findPool(ip: Ip): ScoutedPool | undefined {
-    return this.plan.pools.find((pool) => isInPool(pool, ip))
+    return this.#plan.pools.find((pool) => isInPool(pool, ip))
   }
 }
 

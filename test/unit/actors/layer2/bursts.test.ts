@@ -70,7 +70,7 @@ test("repeating an address does not restart its burst", (t) => {
 test("a removed address is no longer announced, and starts a new burst when it returns", (t) => {
   const [, running] = run(updateBursts(new Map(), set(), set(a, b), 0), 0, 1500)
   const without = updateBursts(running, set(a, b), set(b), 1500)
-  t.deepEqual(run(without, 1500, 2300)[0], [`2200 ${b}`])
+  t.deepEqual(run(new Map(without), 1500, 2300)[0], [`2200 ${b}`])
   const back = updateBursts(without, set(b), set(a, b), 2000)
   t.deepEqual(run(back, 2000, 2300)[0], [`2000 ${a}`, `2200 ${b}`])
 })
@@ -78,8 +78,17 @@ test("a removed address is no longer announced, and starts a new burst when it r
 test("a thousand new addresses are announced in batches, five times each", (t) => {
   const many = new Set(Array.from({ length: 1000 }, (_, i) => ip(`198.51.${i >> 8}.${i & 255}`)))
   const bursts = updateBursts(new Map(), set(), many, 0)
-  t.is(takeDueAnnouncements(bursts, 0).due.length, 64)
+  t.is(takeDueAnnouncements(new Map(bursts), 0).due.length, 64)
   t.is(run(bursts, 0, 60_000)[0].length, 5000)
+})
+
+test("a batch of first announcements reads only its own addresses, however many wait", (t) => {
+  const many = new Set(Array.from({ length: 6400 }, (_, i) => ip(`198.51.${i >> 8}.${i & 255}`)))
+  const bursts = updateBursts(new Map(), set(), many, 0)
+  let read = 0
+  bursts[Symbol.iterator] = () => bursts.entries().filter(() => ++read > 0)
+  t.is(takeDueAnnouncements(bursts, 0).due.length, 64)
+  t.is(read, 64)
 })
 
 test("periodic announcements repeat until the address is removed", (t) => {
