@@ -28,7 +28,7 @@ export interface AvoidedPort {
 }
 
 export interface PingRules {
-  readonly addresses: ReadonlyMap<string, Sources>
+  readonly addresses: Map<string, Sources>
   /** The interfaces that have an address with which the kernel can take a request. */
   readonly interfaces: readonly string[]
   /** An address of this node, which takes the requests from all other interfaces. */
@@ -37,8 +37,11 @@ export interface PingRules {
 
 /** One table. Each call needs CAP_NET_ADMIN. A write is one transaction, and its rules act for 90 s. */
 export interface NatTableApi<Rules> {
-  /** Gives the table these rules, which must not be mutated afterward. Undefined deletes it. */
-  write(rules: Rules | undefined): NetworkResult<void>
+  /**
+   * Gives the table these rules. Undefined deletes it. For ping, `toggled` promises that since the last write only these
+   * addresses have come or gone, and that they have no source ranges.
+   */
+  write(rules: Rules | undefined, toggled?: readonly string[]): NetworkResult<void>
   renew(): NetworkResult<void>
   /** Fails with ESTALE if the kernel has not what was last written, or has a table although none was. */
   check(): NetworkResult<void>

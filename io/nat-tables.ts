@@ -44,19 +44,15 @@ export function createNatTables(installation: string, family: TableId["family"])
   }
 }
 
-/**
- * `isOurs` tells whether the kernel still has the table of the last write. `listChanges` returns undefined if the table must be
- * replaced.
- */
+/** `isOurs` tells whether the kernel still has the table of the last write. */
 function createTable<Rules>(
   id: TableId,
   build: (rules: Rules, isOurs: boolean) => TableLayout,
-  listChanges?: (before: Rules, after: Rules) => readonly SetChange[] | undefined,
+  listChanges?: (rules: Rules, toggled: readonly string[]) => SetChange,
 ): NatTableApi<Rules> {
   const operation = `cannot write ${describeTable(id)}`
   let serial = new Uint8Array()
   let protocols: readonly number[] = []
-  let written: Rules | undefined
 
   function commit(first: readonly Uint8Array[]) {
     serial = randomBytes(4)
@@ -93,12 +89,9 @@ function createTable<Rules>(
   }
 
   return {
-    write(rules) {
-      const changes = written && rules && listChanges?.(written, rules)
-      const updated = changes && update(changes)
-      const result = updated?.ok ? updated : replace(rules)
-      written = result.ok ? rules : undefined
-      return result
+    write(rules, toggled) {
+      const updated = rules && toggled && listChanges && update([listChanges(rules, toggled)])
+      return updated?.ok ? updated : replace(rules)
     },
     renew: () => update([]),
     check: () => checkSerial(id, serial),

@@ -1,5 +1,4 @@
 /** The rules that make a Service address answer ping. They give the request an address of this node, and the kernel replies. */
-import { isDeepStrictEqual } from "node:util"
 import type { PingRules } from "../common/nat-tables.ts"
 import {
   buildBaseChains,
@@ -22,35 +21,10 @@ const echoRequests = { ipv4: 8, ipv6: 128 }
 const maxPerSecond = 1_000
 
 const toElement = (address: string): nft.Attributes => ({ 1: { 1: toBytes(address) } })
-const toAdmission = (address: string, chain: string): nft.Attributes => ({
-  1: { 1: toBytes(address) },
-  2: nft.toVerdict("goto", chain),
-})
 
-/** Returns undefined if chains change too. An address that admits only some clients has its own. */
-export function listPingChanges(before: PingRules, after: PingRules): readonly SetChange[] | undefined {
-  if (before.fallback !== after.fallback || !isDeepStrictEqual(before.interfaces, after.interfaces)) return undefined
-  const [removed, added] = [listMissing(before, after), listMissing(after, before)]
-  if (removed === undefined || added === undefined) return undefined
-  return [
-    { name: "addresses", removed: removed.values().map(toElement), added: added.values().map(toElement) },
-    {
-      name: "admitted",
-      removed: removed.values().map(toElement),
-      added: added.values().map((address) => toAdmission(address, "answer")),
-    },
-  ]
-}
-
-/** Lists the addresses that `other` lacks or treats differently. Undefined if one of them has source ranges. */
-function listMissing({ addresses }: PingRules, other: PingRules): readonly string[] | undefined {
-  const missing: string[] = []
-  for (const [address, sources] of addresses) {
-    if (isDeepStrictEqual(sources, other.addresses.get(address))) continue
-    if (sources !== "all") return undefined
-    missing.push(address)
-  }
-  return missing
+export function listPingChanges({ addresses }: PingRules, toggled: readonly string[]): SetChange {
+  const { added = [], removed = [] } = Object.groupBy(toggled, (ip) => (addresses.has(ip) ? "added" : "removed"))
+  return { name: "addresses", removed: removed.map(toElement), added: added.map(toElement) }
 }
 
 export function buildPingTable(
@@ -66,20 +40,21 @@ export function buildPingTable(
   const answer = nft.decide("goto", "answer")
   const drop = nft.decide("drop")
 
-  const entries = [...addresses].map(([address, sources], index) => ({
-    address,
-    sources,
-    chain: sources === "all" ? "answer" : `sources-${index}`,
-  }))
+  const limited = addresses
+    .entries()
+    .flatMap(([address, ranges], index) => (ranges === "all" ? [] : [{ address, ranges, chain: `sources-${index}` }]))
+    .toArray()
+  const loadTarget = [...isRequest, ...hasLease, nft.loadHeader("network", destination, bytes)]
   const isOurs = [...isTranslated, nft.loadOriginalDestination(family), nft.isIn("addresses")]
   return {
     protocols: [icmp],
     sets: [
       { name: "addresses", type: { 4: type, 5: bytes }, elements: addresses.keys().map(toElement) },
+      // The kernel walks a map of verdicts whenever it gains an element, so the addresses that answer everybody are not in it.
       {
-        name: "admitted",
+        name: "limited",
         type: { 4: type, 5: bytes, ...toVerdicts },
-        elements: entries.values().map(({ address, chain }) => toAdmission(address, chain)),
+        elements: limited.map(({ address, chain }) => ({ ...toElement(address), 2: nft.toVerdict("goto", chain) })),
       },
       {
         name: "interfaces",
@@ -90,7 +65,8 @@ export function buildPingTable(
     chains: [
       // It runs after the host's own DNAT, so that it takes no ping that another host would answer.
       ...buildBaseChains("nat", dnatPriority + 20, [
-        [...isRequest, ...hasLease, nft.loadHeader("network", destination, bytes), nft.dispatch("admitted")],
+        [...loadTarget, nft.dispatch("limited")],
+        [...loadTarget, nft.isIn("addresses"), answer],
       ]),
       // Only the first request of a ping meets a nat chain.
       ...buildBaseChains("filter", dnatPriority + 21, [[...isRequest, ...isOurs, nft.decide("goto", "guard")]]),
@@ -109,9 +85,10 @@ export function buildPingTable(
           ...(fallback === undefined ? [] : [[nft.translate(toBytes(fallback))]]),
         ],
       },
-      ...entries.flatMap(({ sources, chain }) =>
-        sources === "all" ? [] : { name: chain, rules: sources.map((range) => [...isFrom(family, range), answer]) },
-      ),
+      ...limited.map(({ ranges, chain }) => ({
+        name: chain,
+        rules: ranges.map((range) => [...isFrom(family, range), answer]),
+      })),
     ],
   }
 }

@@ -32,8 +32,13 @@ export class NatKeeper<Rules> {
     return !this.#api.renew().ok && this.#write(nowMs)
   }
 
-  #write(nowMs: number): boolean {
-    const written = this.#api.write(this.#wanted)
+  /** Writes the rules in effect, in which the caller has added or deleted these addresses. */
+  toggle(addresses: readonly string[], nowMs: number): void {
+    this.#write(nowMs, addresses)
+  }
+
+  #write(nowMs: number, toggled?: readonly string[]): boolean {
+    const written = this.#api.write(this.#wanted, toggled)
     // The old rules would stay in effect although nobody checks them.
     if (!written.ok && this.#wanted !== undefined) this.#api.write(undefined)
     this.failure = written.ok ? undefined : written.error

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { setOrDelete } from "../../common/collections.ts"
+import { setOrDelete, takeSetValues } from "../../common/collections.ts"
 import type { NetworkInterface } from "../../common/host-network.ts"
 import type { AvoidedPort, Flow, NatTables, NatTablesOpener, PingRules, Sources } from "../../common/nat-tables.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -50,7 +50,9 @@ interface NatState {
   readonly served: DesiredStateReplica<ServedHeader, Ip, ServedAddress>
   /** The addresses that answer ping, unless a node has them. */
   readonly pinged: Map<Ip, Sources>
-  /** What the rules for ping were last planned from. Undefined if `pinged` has changed since. */
+  /** The addresses without source ranges that `pinged` has gained or lost since the last round. */
+  readonly toggled: Set<Ip>
+  /** What the rules for ping were last planned from. Undefined if source ranges have changed since. */
   pingInputs: unknown
   readonly pingPlans: Map<IpFamily, PingRules | undefined>
   verdicts: OwnVerdicts
@@ -89,6 +91,7 @@ export const natActor: Actor<NatConfig, NatState, Message> = {
       tables,
       served: new DesiredStateReplica(),
       pinged: new Map(),
+      toggled: new Set(),
       pingInputs: undefined,
       pingPlans: new Map(),
       verdicts: noVerdicts,
@@ -138,11 +141,15 @@ function onServed(state: NatState, { update }: ServedUpdate, context: Context): 
   const { served, pinged, config } = state
   for (const ip of served.apply(update).keys()) {
     const sources = config.ping === "on" ? decidePing(ip, served.entries.get(ip)) : undefined
-    if (!isDeepStrictEqual(sources, pinged.get(ip))) state.pingInputs = undefined
+    const before = pinged.get(ip)
+    if (isDeepStrictEqual(sources, before)) continue
+    if (Array.isArray(sources) || Array.isArray(before)) state.pingInputs = undefined
+    else state.toggled.add(ip)
     setOrDelete(pinged, ip, sources)
   }
   state.disconnectedMs = served.header?.isConnected ? undefined : (state.disconnectedMs ?? getNowMs(context))
-  if (state.pingInputs === undefined || state.verdicts.nodes.length > 0) handle(state, { kind: "change-due" }, context)
+  const hasChanged = state.pingInputs === undefined || state.toggled.size > 0
+  if (hasChanged || state.verdicts.nodes.length > 0) handle(state, { kind: "change-due" }, context)
 }
 
 function runRound(state: NatState, context: Context): void {
@@ -203,14 +210,37 @@ function answerPing(state: NatState, interfaces: readonly NetworkInterface[], co
   const { config, tables, pinged, pingPlans } = state
   const { nodeIps = [] } = state.served.header ?? {}
   const inputs = { interfaces, nodeIps }
-  if (!isDeepStrictEqual(inputs, state.pingInputs))
-    for (const { family } of tables) pingPlans.set(family, planPing(family, pinged, interfaces, nodeIps))
+  const isPlanned = isDeepStrictEqual(inputs, state.pingInputs)
   state.pingInputs = inputs
-  for (const one of tables) keepPing(one, pingPlans.get(one.family), context)
+  const toggled = Map.groupBy(takeSetValues(state.toggled), getIpFamily)
+  for (const one of tables) {
+    const { family } = one
+    const own = toggled.get(family) ?? []
+    const plan = (wanted: NatState["pinged"]) => planPing(family, wanted, interfaces, nodeIps)
+    const planOwn = () => plan(new Map(own.filter((ip) => pinged.has(ip)).map((ip) => [ip, "all"])))
+    const isKept = isPlanned && (own.length === 0 || togglePing(one, own, planOwn(), context))
+    if (!isKept) pingPlans.set(family, plan(pinged))
+    keepPing(one, pingPlans.get(family), context)
+  }
   return omitUndefined({
     problem: config.ping === "on" ? findFailure(tables.map(({ ping }) => ping)) : { rule: config.ping },
     addresses: tables.reduce((sum, { ping }) => sum + (ping.rules?.addresses.size ?? 0), 0),
   })
+}
+
+/** Changes the table in place. `part` is the plan for `ips` alone. Returns false if there is no table, or it may have to go. */
+function togglePing(tables: FamilyTables, ips: readonly Ip[], part: PingRules | undefined, context: Context): boolean {
+  const { addresses } = tables.ping.rules ?? {}
+  const isWanted = (ip: Ip) => part?.addresses.has(ip) === true
+  if (addresses === undefined) return false
+  const changed = ips.filter((ip) => isWanted(ip) !== addresses.has(ip))
+  const removed = new Set<string>(changed.filter((ip) => !isWanted(ip)))
+  if (removed.size === addresses.size) return false
+
+  for (const ip of changed) setOrDelete(addresses, ip, part?.addresses.get(ip))
+  if (changed.length > 0) tables.ping.toggle(changed, getNowMs(context))
+  if (removed.size > 0) tables.forgetFlows("ping", ({ address }) => removed.has(address))
+  return true
 }
 
 /** A running ping meets the rules only once, so its conntrack entry must go when its address changes. */

@@ -51,10 +51,13 @@ export const buildLink = (name: string, ...prefixes: readonly string[]): Network
 export class MemoryTable<Rules> implements NatTableApi<Rules> {
   rules: Rules | undefined
   writes = 0
+  /** That of the last write. */
+  toggled: readonly string[] | undefined
   isDenied = false
   #written: Rules | undefined
 
-  write(rules: Rules | undefined) {
+  write(rules: Rules | undefined, toggled?: readonly string[]) {
+    this.toggled = toggled
     if (this.isDenied) return err({ code: "EPERM", message: "denied" })
     this.rules = this.#written = rules
     return this.renew()

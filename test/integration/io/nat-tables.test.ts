@@ -185,27 +185,27 @@ for (const family of ["ipv4", "ipv6"] as const) {
   test(`${family}: an address that comes or goes leaves the rest of the ping table in place`, async (t) => {
     const { service, first, second, send, ping, sh, reload, ...plan } = await setUp(t, family)
     const limited = [{ address: plan.other, length: plan.length }]
-    async function write(addresses: Readonly<Record<string, Sources>>) {
+    async function write(addresses: Readonly<Record<string, Sources>>, toggled?: readonly string[]) {
       const rules = { addresses: { ...addresses, [second]: limited }, interfaces: ["eth0"], fallback: first }
-      t.is(await send({ ping: rules }), "ok")
+      t.is(await send({ ping: rules, toggled }), "ok")
       t.is(await send({ call: "check", table: "ping" }), "ok")
       const listing = await sh(`nft --handle list table ${plan.ip} troupe_ping`)
       return { handle: /handle \d+/.exec(listing)?.[0], count: listing.split(service).length - 1 }
     }
 
     const { handle } = await write({ [plan.other]: "all" })
-    t.deepEqual(await write({ [service]: "all" }), { handle, count: 2 })
+    t.deepEqual(await write({ [service]: "all" }, [plan.other, service]), { handle, count: 1 })
     t.is(await ping("-e1", "-W10"), 1)
-    t.deepEqual(await write({}), { handle, count: 0 })
+    t.deepEqual(await write({}, [service]), { handle, count: 0 })
     t.is(await ping("-e2"), 0)
     await reload()
-    await write({ [service]: "all" })
+    await write({ [service]: "all" }, [service])
     t.is(await ping("-e3", "-W10"), 1)
     await write({ [service]: limited })
     t.is(await ping("-e4"), 0)
     await write({})
     await sh("nft flush ruleset")
-    await write({ [service]: "all" })
+    await write({ [service]: "all" }, [service])
     t.is(await ping("-e5", "-W10"), 1, "a deleted table comes back whole")
   })
 }

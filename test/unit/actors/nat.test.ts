@@ -9,6 +9,7 @@ import { ok } from "../../../common/result.ts"
 import { listNatNotes } from "../../../command/admin/status/nat.ts"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import type { ServedAddress } from "../../../decisions/nat/address.ts"
+import type { Ip } from "../../../protocols/ip.ts"
 import type { ActorContext } from "../../../supervision/actor.ts"
 import { simulate } from "../../../supervision/simulator/environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
@@ -71,6 +72,11 @@ async function start(config: Partial<NatConfig> = {}, links: readonly NetworkInt
     }
     return run((context) => context.publish(servedTopic, { kind: "served", update }))
   }
+  /** Changes one address, and leaves the others. */
+  function change(ip: Ip, address: ServedAddress | undefined): Promise<void> {
+    const message: ServedUpdate = { kind: "served", update: { isFull: false, entries: new Map([[ip, address]]) } }
+    return run((context) => context.publish(servedTopic, message))
+  }
   const find = (nodes: readonly string[], givenUp: readonly string[] = []) =>
     run((context) => context.publish(deadNodesTopic, { kind: "found-dead", nodes, givenUp }))
   async function readNotes(): Promise<readonly string[]> {
@@ -78,7 +84,7 @@ async function start(config: Partial<NatConfig> = {}, links: readonly NetworkInt
     await run((context) => void statuses.push({ node: "n1", nat: context.read(natTopic)?.status }))
     return listNatNotes(statuses as SpeakerStatus[])
   }
-  return { simulator, avoidance, ping, forgotten, events, serve, find, readNotes }
+  return { simulator, avoidance, ping, forgotten, events, serve, change, find, readNotes }
 }
 
 test("a healthy cluster has no table of avoidance, and ping costs one write in 30 s", async (t) => {
@@ -142,6 +148,22 @@ test("a running ping ends with the announcement", async (t) => {
   await it.serve(web)
   await it.serve({ ...web, announced: "no" })
   t.deepEqual([it.ping.rules, it.forgotten], [undefined, ["ping 10.0.0.1,10.0.0.3"]])
+})
+
+test("an address that answers everybody comes and goes alone, and a node's own never answers", async (t) => {
+  const it = await start()
+  const other = "192.0.2.201" as Ip
+  const listAddresses = () => [...(it.ping.rules?.addresses.keys() ?? [])]
+  await it.serve(web)
+  await it.change(other, web)
+  t.deepEqual([listAddresses(), it.ping.toggled, it.forgotten], [[serviceIp, other], [other], []])
+  await it.change("192.0.2.11" as Ip, web)
+  await it.change(serviceIp, undefined)
+  t.deepEqual([listAddresses(), it.ping.toggled, it.forgotten], [[other], [serviceIp], ["ping 10.0.0.1,10.0.0.3"]])
+
+  const services = web.services.map((one) => ({ ...one, service: { ...one.service, sourceRanges: ["10.0.0.0/8"] } }))
+  await it.change(other, { ...web, services })
+  t.deepEqual([it.ping.rules?.addresses.get(other), it.ping.toggled], [[{ address: "10.0.0.0", length: 8 }], undefined])
 })
 
 test("where the rules cannot work, nothing is written and the status says why", async (t) => {

@@ -7,7 +7,10 @@ import { createNatTables } from "../../../../io/nat-tables.ts"
 
 export type Command =
   | { readonly avoid: readonly AvoidedPort[] | null }
-  | { readonly ping: (Omit<PingRules, "addresses"> & { readonly addresses: Readonly<Record<string, Sources>> }) | null }
+  | {
+      readonly ping: (Omit<PingRules, "addresses"> & { readonly addresses: Readonly<Record<string, Sources>> }) | null
+      readonly toggled?: readonly string[] | undefined
+    }
   | { readonly forget: Parameters<NatTables["forgetFlows"]>[0]; readonly target: string }
   | { readonly call: "check" | "renew"; readonly table: "avoidance" | "ping" }
 
@@ -23,8 +26,11 @@ function run(command: Command) {
   if ("avoid" in command) return tables.avoidance.write(command.avoid ?? undefined)
   if ("forget" in command) return tables.forgetFlows(command.forget, ({ target }) => target === command.target)
   if ("call" in command) return tables[command.table][command.call]()
-  const { ping } = command
-  return tables.ping.write(ping === null ? undefined : { ...ping, addresses: new Map(Object.entries(ping.addresses)) })
+  const { ping, toggled } = command
+  return tables.ping.write(
+    ping === null ? undefined : { ...ping, addresses: new Map(Object.entries(ping.addresses)) },
+    toggled,
+  )
 }
 
 for await (const line of createInterface({ input: process.stdin })) {
