@@ -5,13 +5,22 @@ import { pathToFileURL } from "node:url"
 import { main } from "./main.mjs"
 import { becomeNode } from "./with-node.mjs"
 
-// By default, V8 lets garbage grow to three times the live objects, and gives the young heap 128 MiB. That doubles a command's memory.
 const heapFlags = ["--max-semi-space-size=16", "--heap-growing-percent=50"]
+const maxYoungBytes = 16 * 2 ** 20
 
-/** Returns true if the command ends before its heap matters, so that a second start of Node would be most of its time. */
-const isBrief = (args) =>
-  [undefined, "help", "completion", "__complete", "-V", "--version"].includes(args[0]) ||
-  ["--help", "-h", "--client"].includes(args.at(-1))
+/**
+ * By default, V8 lets garbage grow to three times the live objects, and gives the young heap 128 MiB. That doubles a command's
+ * memory. The flags wait for a large heap, because with any of them Node compiles its own modules anew.
+ */
+function limitHeap() {
+  const timer = setInterval(() => {
+    const v8 = process.getBuiltinModule("node:v8")
+    const young = v8.getHeapSpaceStatistics().find((space) => space.space_name === "new_space")
+    if (young.space_size < maxYoungBytes) return
+    clearInterval(timer)
+    v8.setFlagsFromString("--semi-space-growth-factor=1 --heap-growing-percent=50")
+  }, 50).unref()
+}
 
 /** Runs `troupe` with these arguments. */
 export async function launch(args) {
@@ -21,8 +30,10 @@ export async function launch(args) {
       process.env.XDG_CACHE_HOME || path.join(homedir(), ".cache"),
       "troupe/compile",
     )
-  if (!isBrief(args)) return becomeNode([...heapFlags, main, ...args])
+  // These tune their own heaps, or start other programs that need this Node.
+  if (["lab", "controller", "speaker"].includes(args[0])) return becomeNode([...heapFlags, main, ...args])
 
+  limitHeap()
   if (process.env.NODE_COMPILE_CACHE) module.enableCompileCache(process.env.NODE_COMPILE_CACHE)
   process.argv.splice(1, Infinity, main, ...args)
   await import(pathToFileURL(main).href)

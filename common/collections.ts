@@ -19,6 +19,12 @@ export function takeSetValues<Value>(set: Set<Value>): readonly Value[] {
   return values
 }
 
+/** Returns a copy for a list that is kept for each Service. `push`, `filter` and `flatMap` leave 128 bytes unused behind theirs. */
+export const toCompact = <Item>(items: readonly Item[]): Item[] => items.slice()
+
+/** Orders by code units. The first call of `localeCompare` costs a command 15 ms. */
+export const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)
+
 /** Returns the index of the first element of a sorted array that is not less than `value`. */
 export function lowerBound<Value extends string | bigint>(sorted: readonly Value[], value: Value): number {
   let [low, high] = [0, sorted.length]

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { lowerBound, memoize } from "../common/collections.ts"
+import { compareText, lowerBound, memoize } from "../common/collections.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import { parseBfdProfiles } from "./bfd-profiles.ts"
@@ -299,6 +299,5 @@ function* findDuplicates(advertisements: ConfigResources["bgpAdvertisements"]): 
     }
 }
 
-const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)
 const sortByName = <T extends { readonly name: string }>(all: readonly T[]): T[] =>
   all.toSorted((a, b) => compareText(a.name, b.name))

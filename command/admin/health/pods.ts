@@ -1,3 +1,4 @@
+import { compareText } from "../../../common/collections.ts"
 import type { ParsedNode } from "../../../config/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { toSingleLine } from "../../../common/plain-text.ts"
@@ -113,7 +114,7 @@ function findWarning(events: readonly ObjectOf<"Event">[], object: ApiObject): s
       about?.kind === object.kind &&
       about?.name === object.metadata?.name,
   )
-  const newest = own.toSorted((a, b) => getTime(a).localeCompare(getTime(b))).at(-1)
+  const newest = own.toSorted((a, b) => compareText(getTime(a), getTime(b))).at(-1)
   return newest && shorten(newest.message)
 }
 

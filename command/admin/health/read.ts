@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto"
+import { compareText } from "../../../common/collections.ts"
 import { shell } from "../../../common/plain-text.ts"
 import { writeRefusedReason } from "../../../config/cluster-api.ts"
 import type { Advice } from "../../../diagnosis/advice.ts"
@@ -44,7 +45,7 @@ export const findRefusedWrites = (events: readonly ObjectOf<"Event">[]): Readonl
   new Map(
     events
       .filter(({ reason }) => reason === writeRefusedReason)
-      .toSorted((a, b) => asString(a.lastTimestamp).localeCompare(asString(b.lastTimestamp)))
+      .toSorted((a, b) => compareText(asString(a.lastTimestamp), asString(b.lastTimestamp)))
       .map(({ metadata, involvedObject, message }) => [
         `${asString(metadata?.namespace)}/${asString(involvedObject?.uid)}`,
         asString(message),

@@ -1,4 +1,5 @@
 /** Turns MetalLB's rules and reports into the view from which a diagnosis is made. */
+import { compareText } from "../../../common/collections.ts"
 import { carriesFamily } from "../../../config/peers.ts"
 import { asString } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -177,7 +178,7 @@ function indexReports(
     const written = asWritten.services.get(service.key) ?? service
     const events = (eventsByUid.get(service.uid) ?? [])
       .filter((event) => getNamespace(event) === service.namespace)
-      .toSorted((a, b) => asString(b.lastTimestamp).localeCompare(asString(a.lastTimestamp)))
+      .toSorted((a, b) => compareText(asString(b.lastTimestamp), asString(a.lastTimestamp)))
       .map(({ reason, message }) => ({ reason: asString(reason), message: asString(message) }))
 
     return omitUndefined({

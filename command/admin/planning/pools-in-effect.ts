@@ -1,3 +1,4 @@
+import { compareText } from "../../../common/collections.ts"
 import { asString, getObjectAt, type JsonObject } from "../../../common/json.ts"
 import type { ConfigResources } from "../../../config/objects.ts"
 import { listBlocks, parsePools } from "../../../config/pools.ts"
@@ -60,7 +61,7 @@ export function findPoolsInEffect(
 
   const getCreation = ({ name }: PoolResource) =>
     asString(getObjectAt(stored.get(name), "metadata")["creationTimestamp"])
-  const oldestFirst = pools.toSorted((a, b) => getCreation(a).localeCompare(getCreation(b)))
+  const oldestFirst = pools.toSorted((a, b) => compareText(getCreation(a), getCreation(b)))
   // Without any status, as under an old MetalLB, nothing says what is in effect.
   const isKnown = objects.some((object) => readUsage(object).length > 0)
   const { used = [], others = [] } = Object.groupBy(oldestFirst, (pool) =>

@@ -1,4 +1,5 @@
 // Turns both sources of a BGP session, a speaker's status and a BGPSessionState, into the one shape that commands read.
+import { compareText } from "../../../common/collections.ts"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { asArray, asNumber, asString, getObjectAt, isObject, type JsonObject } from "../../../common/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -18,7 +19,7 @@ export function listSessions(
 ): readonly NodeSession[] {
   const asked = new Set(statuses.flatMap(({ node, sessionsUnknown }) => (sessionsUnknown ? [] : [node])))
   const live = statuses.flatMap(listSessionViews).map(toNodeSession)
-  return [...live, ...written.filter(({ node }) => !asked.has(node))].toSorted((a, b) => a.node.localeCompare(b.node))
+  return [...live, ...written.filter(({ node }) => !asked.has(node))].toSorted((a, b) => compareText(a.node, b.node))
 }
 
 function toNodeSession({ node, session, bfd: reports, nowMs }: SessionView): NodeSession {

@@ -15,5 +15,16 @@ test("the command starts on Windows, which cannot replace a process, and passes 
   const run = (...args: readonly string[]) =>
     spawnSync(process.execPath, ["--import", `data:text/javascript,${pretend}`, ...args], { encoding: "utf8" })
   t.regex(run("bin/troupe.mjs", "config", "check", "-f", "examples/layer2.yaml").stdout, /valid/)
+  t.regex(run("bin/troupe.mjs", "speaker", "--help").stdout, /--node-name/)
   t.is(run("bin/with-node.mjs", "--eval", "process.exit(2)").status, 2)
+})
+
+test("a command starts Node only once", (t) => {
+  const note = `data:text/javascript,${encodeURIComponent(`console.log("started")`)}`
+  const { stdout } = spawnSync(process.execPath, ["bin/troupe.mjs", "config", "check", "-f", "examples/layer2.yaml"], {
+    encoding: "utf8",
+    env: { ...process.env, NODE_OPTIONS: `--import=${note}` },
+  })
+  t.regex(stdout, /valid/)
+  t.is(stdout.match(/^started$/gm)?.length, 1)
 })
