@@ -1,4 +1,4 @@
-import { lowerBound } from "../../common/collections.ts"
+import { lowerBound, memoize } from "../../common/collections.ts"
 import type { ConfigResources, ParsedService } from "../../config/objects.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "../../protocols/ip.ts"
@@ -57,6 +57,14 @@ function toAnswer(address: Ip, user: string): AddressUse {
   return mark === "withheld" ? { kind: "answered", text, isWithheld: true } : { kind: "answered", text }
 }
 
+/** A CIDR counts as a whole node subnet if it is at least a /24 (IPv6: /64) and contains a node's address. */
+const listWideCidrs = memoize(({ spec }: ConfigResources["pools"][number]) =>
+  spec.addresses
+    .flatMap((text) => parsePrefix(text) ?? [])
+    .filter(({ family, length }) => length <= (family === "ipv4" ? 24 : 64))
+    .map((cidr) => ({ family: cidr.family, text: cidr.text, ...getPrefixBounds(cidr) })),
+)
+
 /** Finds the addresses of nodes, gateways, BGP peers and other hosts, and the network and broadcast addresses of their subnets. */
 export function findConfiguredAddresses(resources: ConfigResources): AddressesInUse {
   const { nodes, peers, pools, gateways = [], apiAddresses } = resources
@@ -93,11 +101,8 @@ export function findConfiguredAddresses(resources: ConfigResources): AddressesIn
       .entries()
       .map(([family, ips]) => [family, ips.map(ipToNumber).sort((a, b) => (a < b ? -1 : 1))]),
   )
-  for (const subnet of pools.flatMap(({ spec }) => spec.addresses.flatMap((text) => parsePrefix(text) ?? []))) {
-    const { family, length, text } = subnet
-    // Assume that a CIDR is a whole node subnet if it is at least a /24 (IPv6: /64) and contains a node's address.
-    if (length > (family === "ipv4" ? 24 : 64)) continue
-    const { first, last } = getPrefixBounds(subnet)
+  for (const subnet of pools.flatMap(listWideCidrs)) {
+    const { family, text, first, last } = subnet
     const sorted = numbers.get(family) ?? []
     if (lowerBound(sorted, first) === lowerBound(sorted, last + 1n)) continue
     addUse(uses, "host", [ipFromNumber(first, family)], `the network address of the node subnet ${text}`)

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { memoize } from "../../common/collections.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
@@ -109,13 +110,17 @@ const getClusterWideInputs = (view: ClusterView) => ({
   election: view.election?.kind,
   // Only beside an invalid advertisement does a route depend on which peers exist.
   peers: hasInvalidAdvertisement(view.snapshot) && view.snapshot.peers.map(({ name }) => name),
-  snapshot: [...view.snapshot.pools.values()].map(({ name, blocks, l2Advertisements, bgpAdvertisements }) => ({
+  snapshot: omitNodes(view.snapshot),
+})
+
+const omitNodes = memoize(({ pools }: ConfigSnapshot) =>
+  [...pools.values()].map(({ name, blocks, l2Advertisements, bgpAdvertisements }) => ({
     name,
     blocks,
     layer2: l2Advertisements.map((advertisement) => ({ ...advertisement, nodes: undefined, scores: undefined })),
     bgp: bgpAdvertisements.map((advertisement) => ({ ...advertisement, nodes: undefined })),
   })),
-})
+)
 
 const hasInvalidAdvertisement = ({ pools }: ConfigSnapshot): boolean =>
   pools.values().some(({ bgpAdvertisements }) => bgpAdvertisements.some(({ isInvalid }) => isInvalid))

@@ -212,14 +212,15 @@ export class SharedClusterWatches {
     const resources = this.#getResourceInformers()
     const secrets = hasSecrets ? this.#getSecretInformer() : undefined
     const nodes = this.#getNodeInformer()
-    const namespaces = this.#getNamespaceInformer()
     const { cluster, isSpeaker, namespace } = this.#options
+    // Namespaces only decide which pool a Service may use, and that is for the controller to judge.
+    const namespaces = isSpeaker ? undefined : this.#getNamespaceInformer()
     const gateways = isSpeaker ? undefined : this.startInformer(configStateCollection(namespace), parseGateways)
     return createDebouncedFeed(
       [
         ...Object.values(resources),
         this.#ownAnnotations.extend(nodes),
-        namespaces,
+        ...(namespaces ? [namespaces] : []),
         ...(secrets ? [secrets] : []),
         ...(gateways ? [makeOptional(gateways)] : []),
       ],

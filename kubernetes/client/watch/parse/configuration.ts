@@ -50,7 +50,7 @@ export function createResourceParser({ kind }: Collection<ConfigurationKind>) {
 export function collectResources(
   resources: ResourceInformers,
   nodes: Informer<ParsedNode>,
-  namespaces: Informer<ParsedNamespace>,
+  namespaces: Informer<ParsedNamespace> | undefined,
   secrets: Informer<ParsedSecret> | undefined,
   gateways: Informer<NodeGateways> | undefined,
 ): ConfigResources {
@@ -63,7 +63,7 @@ export function collectResources(
     bfdProfiles: listResources(resources.bfdProfiles),
     passwordSecrets: secrets && [...secrets.values.values()],
     nodes: [...nodes.values.values()],
-    namespaces: [...namespaces.values.values()],
+    namespaces: [...(namespaces?.values.values() ?? [])],
     gateways: gateways?.values.size ? [...gateways.values.values()] : undefined,
   })
 }

@@ -1,6 +1,10 @@
 import test from "ava"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { endpointSliceCollection, serviceCollection } from "../../../../kubernetes/client/connection/collections.ts"
+import {
+  endpointSliceCollection,
+  namespaceCollection,
+  serviceCollection,
+} from "../../../../kubernetes/client/connection/collections.ts"
 import { connectTo, fakeApi, memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 import { until } from "../../../support/until.ts"
 
@@ -35,6 +39,27 @@ test("a speaker gets a Service and its endpoints only once it is a LoadBalancer,
   t.deepEqual(events, ["synced", "LoadBalancer", 1, "NodePort", "deleted", 0])
 
   await api.stop()
+  await cluster.close()
+  await fake.close()
+})
+
+test("a speaker reads no Namespaces, which only the controller needs", async (t) => {
+  const fake = await fakeApi()
+  fake.put(namespaceCollection.path, { metadata: { name: "shop" } })
+  const cluster = await connectTo(fake)
+  async function readNamespaces(isSpeaker: boolean) {
+    const api = createClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), isSpeaker })
+    let names: readonly string[] | undefined
+    api.watch(
+      { configuration: true },
+      { synced() {}, configuration: ({ namespaces }) => (names = namespaces.map(({ name }) => name)) },
+    )
+    await until(() => names, "the configuration")
+    await api.stop()
+    return names
+  }
+
+  t.deepEqual([await readNamespaces(true), await readNamespaces(false)], [[], ["shop"]])
   await cluster.close()
   await fake.close()
 })
