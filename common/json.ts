@@ -1,4 +1,5 @@
 /** This file has accessors for JSON of unknown shape. None of them throws. */
+import { toCompact } from "./collections.ts"
 
 /** A JSON object whose fields have not been validated. */
 export type JsonObject = Readonly<Record<string, unknown>>
@@ -23,7 +24,7 @@ export const asArray = (value: unknown): readonly unknown[] => (Array.isArray(va
 export function asObjectArray<Item extends object>(value: readonly Item[] | null | undefined): Item[]
 export function asObjectArray(value: unknown): JsonObject[]
 export function asObjectArray(value: unknown): JsonObject[] {
-  return asArray(value).filter(isObject)
+  return toCompact(asArray(value).filter(isObject))
 }
 
 /** Returns the value if it is a string, and `""` otherwise. */
@@ -34,7 +35,7 @@ export const asNumber = (value: unknown): number => (typeof value === "number" ?
 
 /** Returns the strings in an array, or `[]` for any other value. */
 export const asStringArray = (value: unknown): readonly string[] =>
-  asArray(value).filter((item) => typeof item === "string")
+  toCompact(asArray(value).filter((item) => typeof item === "string"))
 
 /** Returns the string-valued entries of an object, such as labels. */
 export function asStringMap(value: unknown): Readonly<Record<string, string>> {

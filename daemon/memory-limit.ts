@@ -6,7 +6,7 @@ const minMib = 128
 export function estimateMemoryMib(serviceCount: number): { readonly speaker: number; readonly controller: number } {
   // With less, a flood of its webhook can get the controller killed (docs/reference/security.md).
   if (serviceCount <= 1_000) return { speaker: minMib, controller: 192 }
-  return serviceCount <= 5_000 ? { speaker: 320, controller: 384 } : { speaker: 512, controller: 512 }
+  return serviceCount <= 5_000 ? { speaker: 256, controller: 384 } : { speaker: 384, controller: 512 }
 }
 
 /**

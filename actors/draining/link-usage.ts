@@ -1,4 +1,4 @@
-import { setOrDelete } from "../../common/collections.ts"
+import { setOrDelete, toCompact } from "../../common/collections.ts"
 import type { Approach } from "../../decisions/draining/announcers.ts"
 import type { Segment } from "../../decisions/draining/segment.ts"
 import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
@@ -22,7 +22,7 @@ export class LinkUsage {
     }
     const names = approaches.flatMap((approach) => this.#findInterface(approach) ?? [])
     for (const name of names) byName.set(name, (byName.get(name) ?? new Set<Ip>()).add(ip))
-    setOrDelete(this.#names, ip, names.length > 0 ? names : undefined)
+    setOrDelete(this.#names, ip, names.length > 0 ? toCompact(names) : undefined)
   }
 
   /** Returns the addresses by interface name. */

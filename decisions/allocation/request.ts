@@ -1,4 +1,5 @@
 import { hash } from "node:crypto"
+import { memoize, toCompact } from "../../common/collections.ts"
 import { listAdditional, withMainOnly } from "../../config/additional-ips.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
@@ -65,8 +66,11 @@ export function digestRequest(service: ParsedService): string {
 }
 
 /** Returns the valid addresses in `status.loadBalancer.ingress`. */
-export const parseCurrentAddresses = ({ ingress }: ParsedService): readonly Ip[] =>
-  ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
+export const parseCurrentAddresses = ({ ingress }: ParsedService): readonly Ip[] => parseIngress(ingress)
+
+const parseIngress = memoize((ingress: ParsedService["ingress"]) =>
+  toCompact(ingress.flatMap(({ ip }) => parseIp(ip) ?? [])),
+)
 
 /** Like `parseRequestedAddresses`, but returns an empty list for an invalid request. */
 export function getRequestedIps(service: ParsedService): readonly Ip[] {

@@ -1,3 +1,4 @@
+import { toCompact } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -89,7 +90,7 @@ export function decideService(
   const layer2 = apart ? { ...apart, reasons: [...apart.reasons, lacking] } : together
   const layer2Ips = own ? [own] : pool.layer2Ips
   return {
-    decision: omitUndefined({ kind: "considered", pool: name, ips, layer2Ips, bgp, layer2 }),
+    decision: omitUndefined({ kind: "considered", pool: name, ips: toCompact(ips), layer2Ips, bgp, layer2 }),
     reasons: [{ rule: "pool", pool: name, ips }],
   }
 }

@@ -1,3 +1,4 @@
+import { toCompact } from "../../common/collections.ts"
 import { maxHops } from "../../common/pass-table.ts"
 import type { ParsedService, ServiceEndpoints } from "../../config/objects.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
@@ -39,8 +40,10 @@ export function describeAddress(ip: Ip, services: readonly AnnouncedService[], v
   return {
     announcers: listAnnouncers(services, view),
     tcpPorts: ports.map(({ port }) => port),
-    endpoints: pods.flatMap((pod) => parseIp(pod) ?? []).filter((pod) => getIpFamily(pod) === getIpFamily(ip)),
-    approaches: services.flatMap(({ announcement }) => listApproaches(ip, announcement, view)),
+    endpoints: toCompact(
+      pods.flatMap((pod) => parseIp(pod) ?? []).filter((pod) => getIpFamily(pod) === getIpFamily(ip)),
+    ),
+    approaches: toCompact(services.flatMap(({ announcement }) => listApproaches(ip, announcement, view))),
   }
 }
 

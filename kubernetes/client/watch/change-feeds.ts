@@ -1,3 +1,4 @@
+import { SecondaryIndex, setOrDelete, toCompact } from "../../../common/collections.ts"
 import type { ClusterHandlers } from "../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
 import type { ParsedEndpointSlice } from "./parse/endpoints.ts"
@@ -54,7 +55,7 @@ export function createEndpointsFeed(
   informer: Informer<ParsedEndpointSlice>,
   services?: Informer<unknown>,
 ): ClusterChangeFeed {
-  const slicesByService = new Map<ServiceKey, Set<string>>()
+  const slicesByService = new SecondaryIndex<ServiceKey>()
   const serviceBySlice = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
   /** The Services whose endpoints were sent to listeners. A Service is removed when its last EndpointSlice is deleted. */
@@ -67,24 +68,17 @@ export function createEndpointsFeed(
   }
 
   function createDeliveryCallback(key: ServiceKey): Deliver {
-    const slices = [...(slicesByService.get(key) ?? [])].sort()
-    const endpoints = slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? [])
+    const slices = slicesByService.get(key)
+    const endpoints = toCompact(slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? []))
     return (on) => on.endpoints?.(key, { key, endpoints })
   }
 
   function indexSlice(slice: string, service: ServiceKey | undefined): void {
     const before = serviceBySlice.get(slice)
-    if (before !== undefined && before !== service) {
-      const rest = slicesByService.get(before)
-      rest?.delete(slice)
-      if (rest?.size === 0) slicesByService.delete(before)
-      serviceBySlice.delete(slice)
-      dirty.add(before)
-    }
-    if (service === undefined) return
-    serviceBySlice.set(slice, service)
-    slicesByService.set(service, (slicesByService.get(service) ?? new Set()).add(slice))
-    dirty.add(service)
+    const toList = (key: ServiceKey | undefined) => (key === undefined ? [] : [key])
+    slicesByService.update(slice, toList(before), toList(service))
+    setOrDelete(serviceBySlice, slice, service)
+    for (const key of [...toList(before), ...toList(service)]) dirty.add(key)
   }
 
   function flush(): void {
@@ -94,14 +88,14 @@ export function createEndpointsFeed(
   }
 
   function publish(key: ServiceKey): void {
-    if (slicesByService.has(key)) published.add(key)
+    if (slicesByService.get(key).length > 0) published.add(key)
     else published.delete(key)
     notifyAll(feed, createDeliveryCallback(key))
   }
 
   services?.listen({
     changed(key) {
-      if (slicesByService.has(key) && !published.has(key)) publish(key)
+      if (slicesByService.get(key).length > 0 && !published.has(key)) publish(key)
     },
   })
   informer.listen({

@@ -24,4 +24,11 @@ test("the collector's flags follow the heap, as when a standby becomes the leade
   tuneV8()
   t.deepEqual([12, 70, 12].map(passWith), ["--optimize-for-size", "--no-optimize-for-size", "--optimize-for-size"])
   t.false(flags.includes("--maglev"))
+
+  const findGrowth = (limitMib: number) => {
+    mock.method(process, "constrainedMemory", () => limitMib * 2 ** 20)
+    for (const mib of [12, 70]) passWith(mib)
+    return flags.findLast((flag) => flag.startsWith("--heap-growing-percent="))?.split("=")[1]
+  }
+  t.deepEqual([0, 256, 8_192].map(findGrowth), ["50", "15", "50"], "a tight limit leaves less room for garbage")
 })
