@@ -33,6 +33,8 @@ export async function launch(args) {
   // These tune their own heaps, or start other programs that need this Node.
   if (["lab", "controller", "speaker"].includes(args[0])) return becomeNode([...heapFlags, main, ...args])
 
+  // The program does this too, but only after it has loaded (common/debug-signal.ts).
+  if (process.platform !== "win32") process.on("SIGUSR1", () => undefined)
   limitHeap()
   if (process.env.NODE_COMPILE_CACHE) module.enableCompileCache(process.env.NODE_COMPILE_CACHE)
   process.argv.splice(1, Infinity, main, ...args)

@@ -13,5 +13,8 @@ export function ignoreDebugSignal(): void {
   const flags = [...process.execArgv, process.env["NODE_OPTIONS"]].join(" ")
   if (flags.includes(noDebugSignalFlag) || flags.includes("--inspect") || !process.features.inspector) return
   const inspector = process.getBuiltinModule("node:inspector")
-  if (inspector.url() !== undefined) inspector.close()
+  const close = () => inspector.url() !== undefined && inspector.close()
+  close()
+  // Node acts on that signal a second time, when its event loop next polls.
+  setTimeout(() => setImmediate(close)).unref()
 }

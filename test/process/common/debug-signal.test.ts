@@ -34,6 +34,10 @@ for (const command of ["speaker", "frr-metrics"])
     t.regex(await signalTwice("command/cli/main.ts", command, "--help"), /^\w+ closed $/)
   })
 
+test("a signal while the launcher loads leaves no debugger open", async (t) => {
+  t.regex(await signalTwice("bin/troupe.mjs", "config", "check", "-f", "examples/layer2.yaml"), /^\w+ closed $/)
+})
+
 test("every Node process that the program starts has the flag", (t) => {
   const sources = fs.globSync("{actors,command,daemon,kubernetes,lab,supervision}/**/*.ts")
   const starters = sources.filter((file) => /process\.execPath[,\]]|\bfork\(/.test(fs.readFileSync(file, "utf8")))
