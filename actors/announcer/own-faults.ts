@@ -8,6 +8,7 @@ import { judgeUnanswered, listUnanswered, retryMs } from "../../decisions/announ
 import { parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Environment } from "../../supervision/environment.ts"
+import type { Topic } from "../../supervision/topics.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import { listUnforwardedPools } from "./forwarding.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
@@ -19,8 +20,10 @@ export interface OwnFaults {
   readonly unanswered: NodeMeta["unanswered"]
   /** When this node tries each scope again in which its replies did not arrive. */
   readonly retries: ReadonlyMap<number, number>
-  /** When each fault was first found, by cause and scope. Undefined before the first check. */
-  readonly sinceMs: ReadonlyMap<string, number> | undefined
+  /** When each fault was first found, by cause and scope. */
+  readonly sinceMs: ReadonlyMap<string, number>
+  /** The time of the first check. */
+  readonly startedMs: number | undefined
   /** Gossip cannot carry this one, so the heartbeats of another card do. */
   readonly isCardStalled: boolean
 }
@@ -29,9 +32,13 @@ export const noFaults: OwnFaults = {
   faults: [],
   unanswered: undefined,
   retries: new Map(),
-  sinceMs: undefined,
+  sinceMs: new Map(),
+  startedMs: undefined,
   isCardStalled: false,
 }
+
+/** A crash would otherwise draw the addresses back. */
+export const faultsTopic: Topic<Pick<OwnFaults, "faults" | "retries">> = { name: "faults", isDurable: true }
 
 export const faultCheckMs = 10_000
 /** By then, each other node has checked itself. A fault that all get together would otherwise chase the addresses around. */
@@ -49,6 +56,7 @@ export function checkFaults(inputs: Inputs, snapshot: ConfigSnapshot, { clock, h
   const { config, members, layer2, health, own } = inputs
   const { heartbeats = {}, silentLeaders = {} } = layer2.report?.liveness ?? {}
   const nowMs = clock.monotonicMs()
+  const { startedMs = nowMs } = own
 
   const speakers = listOtherSpeakers(members, config.nodeName)
   const others = speakers.flatMap(({ nodeMeta }) => nodeMeta ?? [])
@@ -73,8 +81,9 @@ export function checkFaults(inputs: Inputs, snapshot: ConfigSnapshot, { clock, h
     .slice(0, maxFaults)
     .map((fault): NodeFault => {
       const key = `${fault.cause} ${fault.scope}`
-      // A new speaker must not draw the addresses back. Replies can be tested only where the address is.
-      const isTried = own.sinceMs === undefined || fault.cause === "unanswered"
+      // A new speaker must not draw the addresses back, and some signals take it seconds. Replies can be tested only where the
+      // address is.
+      const isTried = nowMs - startedMs < newForMs || fault.cause === "unanswered"
       const foundMs = isTried ? Number.NEGATIVE_INFINITY : (own.sinceMs.get(key) ?? nowMs)
       sinceMs.set(key, foundMs)
       return nowMs - foundMs < newForMs ? { ...fault, isNew: true } : fault
@@ -85,7 +94,14 @@ export function checkFaults(inputs: Inputs, snapshot: ConfigSnapshot, { clock, h
   })
   const lost = [...members.byName.values()].filter(({ name, state }) => name !== config.nodeName && state === "dead")
   const isCardStalled = host !== undefined && speakers.length === 0 && isStalled(lost[0]?.address, host)
-  const next = { faults, unanswered: listUnanswered(new Map(silent), snapshot), retries, sinceMs, isCardStalled }
+  const next = {
+    faults,
+    unanswered: listUnanswered(new Map(silent), snapshot),
+    retries,
+    sinceMs,
+    startedMs,
+    isCardStalled,
+  }
   return isDeepStrictEqual(next, own) ? own : next
 }
 

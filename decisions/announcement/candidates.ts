@@ -10,6 +10,7 @@ import type { ElectionPrecedence } from "./criteria.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, hasOnlyTcp, type LocalEndpoints } from "./endpoints.ts"
 import { findFault } from "./faults.ts"
 import { findLayer2LastResort } from "./last-resort.ts"
+import { isOutage } from "./last-resort-reason.ts"
 import { describeIneligible, isDrainReason, type IneligibleReason, findIneligibleReason } from "./node-eligibility.ts"
 import { getElectionIp, type ServicePart } from "./parts.ts"
 import {
@@ -98,8 +99,11 @@ export function buildElectionContext(
       local,
       leavesEarly:
         local && (view.hasEagerSpeaker === true || (local.isTcp && canPassBetween(local.byNode.keys(), view))),
-      getLastResort: (node) =>
-        findLayer2LastResort(view, node, advertisements) ?? findFault(view, node, "layer2", all, keepsConnections),
+      getLastResort(node) {
+        const reason = findLayer2LastResort(view, node, advertisements)
+        const fault = findFault(view, node, "layer2", all, keepsConnections)
+        return isOutage(fault) && reason !== "no-interface" ? fault : (reason ?? fault)
+      },
     },
     policies,
     view,

@@ -1,5 +1,5 @@
 import type { LocalEndpoints } from "./endpoints.ts"
-import { describeLastResort, type LastResortReason } from "./last-resort-reason.ts"
+import { describeLastResort, isOutage, type LastResortReason } from "./last-resort-reason.ts"
 import type { RingSupport } from "./ring-rules.ts"
 
 /** What the layer 2 election knows about a node. Only a row of `criteria` can add a field. */
@@ -94,7 +94,7 @@ const criteria: readonly { [Field in StandingField]: Criterion<Field> }[Standing
   },
   {
     ...lastResort,
-    cost: ({ lastResort }) => Number(lastResort !== undefined),
+    cost: ({ lastResort }) => Number(lastResort !== undefined) + Number(isOutage(lastResort)),
     describe: ({ lastResort }) => lastResort !== undefined && `last resort because ${describeLastResort(lastResort)}`,
     inSpread: "for-now",
   },

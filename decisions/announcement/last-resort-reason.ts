@@ -7,6 +7,11 @@ import type { NodeDeparture } from "../../config/objects.ts"
  */
 export type LastResortReason = NodeDeparture | "tainted" | ReportedLastResort | "no-interface" | FaultCause
 
+const outages: readonly (LastResortReason | undefined)[] = ["unanswered", "not-forwarding", "no-link-local"]
+
+/** Returns true if the clients are known to fail on such a node. With the other reasons, it may well serve them. */
+export const isOutage = (reason: LastResortReason | undefined): boolean => outages.includes(reason)
+
 /** Formats the reason as a clause about the node, such as "the node is shutting down". */
 export function describeLastResort(reason: LastResortReason): string {
   switch (reason) {

@@ -48,7 +48,9 @@ export function judgeUnanswered(
   const given = new Set<number>()
   for (const ip of reports.length === 0 ? [] : announced) {
     const scopes = listScopes("layer2", ip, snapshot)
-    const tried = others.filter(({ faults }) => faults?.some(({ scope }) => scopes.includes(scope))).length
+    const tried = others.filter(({ faults }) =>
+      faults?.some(({ cause, scope }) => cause === "unanswered" && scopes.includes(scope)),
+    ).length
     if (tried >= Math.min(maxNodes - 1, others.length)) continue
     const scope = scopes.find((_, index) => isAgreed(scopes.slice(0, index + 1)))
     if (scope !== undefined) given.add(scope)

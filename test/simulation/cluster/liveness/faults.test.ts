@@ -1,5 +1,6 @@
 // Whole speakers, of which one looks healthy but cannot serve an address.
 import test from "ava"
+import { faultCheckMs } from "../../../../actors/announcer/own-faults.ts"
 import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
 import type { NetworkInterface } from "../../../../common/host-network.ts"
 import { ok } from "../../../../common/result.ts"
@@ -93,6 +94,15 @@ test("an address tries three nodes if the replies of all five are dropped", asyn
   t.deepEqual(listMoves(it), rank(it).slice(1, 3))
 })
 
+test("a crash of the announcer does not bring an unanswered address back", async (t) => {
+  const it = await startFiltered((host, address) => host === "charlie" && address === web)
+  await it.sim.runFor(limitMs)
+  t.deepEqual(listMoves(it), rank(it).slice(1, 2))
+  await it.sim.settle(it.killActor("charlie", "/speaker/announcer"), { withinMs: 2_000 })
+  await it.sim.runFor(5_000)
+  t.deepEqual(await it.client.resolve(web, it.sim), rank(it).slice(1, 2))
+})
+
 test("one of two monitors moves nothing", async (t) => {
   const it = cluster(seed, {
     environmentOf: (host, environment) => {
@@ -108,9 +118,10 @@ test("one of two monitors moves nothing", async (t) => {
   t.deepEqual(listMoves(it), [])
 })
 
-test("an address leaves a node that does not forward, unless no node does", async (t) => {
-  const off = new Set<string>()
+/** Builds speakers whose Service has a Pod, on nodes that forward unless they are in `off`. */
+function buildForwarding(off: ReadonlySet<string>, options: Options = {}): Cluster {
   const it: Cluster = cluster(seed, {
+    ...options,
     environmentOf: (name, environment) =>
       withKernel(environment, {
         addresses: () => [{ address: it.addressOf(name), device: "eth0", cidr: `${it.addressOf(name)}/24` }],
@@ -119,6 +130,27 @@ test("an address leaves a node that does not forward, unless no node does", asyn
   })
   const endpoints = [{ addresses: [ip("10.244.0.1")], nodeName: "alpha", ready: true }]
   it.api.putEndpoints({ key: "default/web-0", endpoints })
+  return it
+}
+
+test("a node that does not forward ranks behind a last resort that does, also if both have the taint", async (t) => {
+  const off = new Set<string>()
+  const it = buildForwarding(off, { hosts: 2, speakerOf: () => ({ lastResortTaints: ["old"] }) })
+  const [first = "", second = ""] = rank(it)
+  const taint = (host: string) => it.api.putNode(it.nodeOf(host, { taints: [{ key: "old", effect: "NoSchedule" }] }))
+  taint(second)
+  await it.settled()
+  off.add(first)
+  await it.sim.runFor(limitMs)
+  t.deepEqual(await it.client.resolve(web, it.sim), [second])
+  taint(first)
+  await it.sim.runFor(5_000)
+  t.deepEqual(await it.client.resolve(web, it.sim), [second])
+})
+
+test("an address leaves a node that does not forward, unless no node does", async (t) => {
+  const off = new Set<string>()
+  const it = buildForwarding(off)
   // The leader is the first to check itself.
   for (const host of rank(it)) {
     it.start(host)
@@ -164,6 +196,11 @@ test("an address of a routed pool leaves a node without a usable link-local addr
   await it.sim.runFor(limitMs)
   t.deepEqual(listMoves(it), [second])
   for (const address of others) t.deepEqual(await it.client.resolve(address, it.sim), rank(it, address).slice(0, 1))
+
+  await it.sim.settle(it.leave(first, true), { withinMs: 4_000 })
+  it.start(first)
+  await it.sim.runFor(faultCheckMs)
+  t.is((await it.status(first))?.lastResort, "no-link-local", "a new speaker waits for no regular check")
 })
 
 test("an address leaves a node whose card to the cluster passes nothing, but not one behind a firewall", async (t) => {

@@ -1,11 +1,12 @@
 import test from "ava"
-import type { NodeFault } from "../../../../cluster/node-meta.ts"
+import { hashInterfaceName, type NodeFault } from "../../../../cluster/node-meta.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { type FaultReport, getPoolScope, selectFaults, wholeNode } from "../../../../decisions/announcement/faults.ts"
 import { findLayer2Leader } from "../../../../decisions/announcement/layer2.ts"
 import { decideService } from "../../../../decisions/announcement/service.ts"
-import { endpoints, service, view } from "../../../support/announcer/objects.ts"
+import { judgeUnanswered, listUnanswered } from "../../../../decisions/announcement/unanswered.ts"
+import { endpoints, ip, service, view } from "../../../support/announcer/objects.ts"
 import { holding } from "../../../support/service.ts"
 
 const noProxy: NodeFault = { cause: "no-kube-proxy", scope: wholeNode }
@@ -65,4 +66,16 @@ test("a fault counts only while a live speaker is known to be free of it", (t) =
   t.false(counts(fault, { faults: [{ ...fault, isNew: true }] }))
   t.true(counts(noProxy, { faults: [], isProxyUp: true }))
   t.false(counts(noProxy, { faults: [] }), "a speaker that has started since kube-proxy was removed")
+})
+
+test("only the nodes whose replies were dropped count as tried", (t) => {
+  const { snapshot } = view()
+  const address = ip("192.0.2.10")
+  const unanswered = listUnanswered(new Map([[address, "a"]]), snapshot) ?? []
+  t.like(unanswered, [{ node: hashInterfaceName("a") }])
+  const countGiven = (fault: NodeFault) => {
+    const faulty = { faults: [fault], unanswered }
+    return judgeUnanswered("a", [faulty, faulty, { faults: [] }], 2, [address], snapshot).size
+  }
+  t.deepEqual([closed("layer2"), { ...closed("layer2"), cause: "unanswered" as const }].map(countGiven), [1, 0])
 })
