@@ -63,7 +63,7 @@ const realStages = {
   Bundle: useBundle,
   "Integration and lab tests": runLabs,
   // A Kubernetes cluster would slow down all other tests, so these run last.
-  "Cluster tests": () => runAva(["test/e2e/cluster", twoFiles], lazyGo),
+  "Cluster tests": runClusters,
 }
 const nightlyStages = {
   programs: usePrograms,
@@ -196,6 +196,18 @@ async function runLabs() {
   const left = [alone, ...(env.TROUPE_TEST_NIGHTLY ? [] : nightlyFiles)]
   const others = [...labTests, "test/integration"].flatMap(listTestFiles).filter((file) => !left.includes(file))
   return (await runAva([...others, threeFiles], lazyGo)) && isOk
+}
+
+/** The clusters share one image. */
+async function runClusters() {
+  const image = path.join(createScratch(), "troupe.tar")
+  const platform = `linux/${process.arch === "arm64" ? "arm64" : "amd64"}`
+  const isBuilt = await runNode(
+    ["deploy/image/build.ts", "--output", image, "--platform", platform],
+    console.log,
+    lazyGo,
+  )
+  return isBuilt && runAva(["test/e2e/cluster", twoFiles], { ...lazyGo, TROUPE_TEST_IMAGE: image })
 }
 
 async function runChanged() {

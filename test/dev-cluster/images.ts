@@ -11,7 +11,7 @@ export interface ImageOptions {
   readonly frr?: boolean
   /** If true, they import an image of this machine's nginx. */
   readonly nginx?: boolean
-  /** The path of an archive with Troupe's image. By default, the image is built from the sources. */
+  /** The path of an archive with Troupe's image. By default, it is `TROUPE_TEST_IMAGE`, or is built from the sources. */
   readonly image?: string
 }
 
@@ -24,7 +24,8 @@ export function getHostPlatform(): Platform {
 }
 
 /** Writes the image archives that nodes import, because there is no registry. */
-export async function writeImages(directory: string, { frr, nginx, image }: ImageOptions): Promise<void> {
+export async function writeImages(directory: string, options: ImageOptions): Promise<void> {
+  const { frr, nginx, image = process.env["TROUPE_TEST_IMAGE"] } = options
   fs.mkdirSync(directory, { recursive: true })
   const platform = getHostPlatform()
   if (image === undefined) await buildImage(`${directory}/troupe.tar`, [platform])
