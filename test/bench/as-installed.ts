@@ -1,5 +1,5 @@
-// What MetalLB and Troupe use at rest, each as its own instructions install it by default. Two real clusters of two nodes run side
-// by side, with 20 Services: first on layer 2, then on BGP with BFD. The figures are the kubelets', as in `kubectl top`.
+// What MetalLB and Troupe use at rest, each as its own instructions install it by default. Each runs on a real cluster of two nodes, one
+// after the other, with 20 Services: first on layer 2, then on BGP with BFD. The figures are the kubelets', as in `kubectl top`.
 //
 //     node bin/with-node.mjs test/bench/as-installed.ts --metallb DIRECTORY --manifest metallb-frr-k8s.yaml [--samples 5] [--seconds 30]
 //
@@ -17,7 +17,7 @@ import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../dev-cluster/demo.ts"
 import { runShellOnHost } from "../dev-cluster/stacked.ts"
 import { addClusterService, buildDemoDeployment, installTroupe } from "../dev-cluster/troupe.ts"
-import { importMetallbImages } from "../e2e/cluster/metallb-images.ts"
+import { importMetallbImages, withOwnFrr } from "../e2e/cluster/metallb-images.ts"
 import { exitWithUsageError, parseBenchOptions } from "./support/arguments.ts"
 import { onClusters } from "./support/cluster.ts"
 
@@ -26,7 +26,7 @@ if (options.metallb === "" || options.manifest === "") exitWithUsageError("it ne
 const [nodeCount, serviceCount, bfdMs] = [2, 20, 300]
 
 async function installMetallb(cluster: DevCluster): Promise<void> {
-  const manifest = fs.readFileSync(options.manifest, "utf8")
+  const manifest = withOwnFrr(fs.readFileSync(options.manifest, "utf8"))
   const kubectl = (...args: readonly string[]) =>
     cluster.kubectl(["-n", systemNamespace, ...args], { timeoutMs: 400_000 })
   for (const node of cluster.layout.nodes)
@@ -122,14 +122,19 @@ function summarize(readings: readonly (readonly Usage[])[], selects: (usage: Usa
   return [String(get("count")), `${get("mib").toFixed(0)} MiB`, `${get("percent").toFixed(1)} %`]
 }
 
-async function measure(title: string, clusters: readonly DevCluster[]): Promise<void> {
+type Readings = readonly (readonly Usage[])[]
+
+async function measure(cluster: DevCluster): Promise<Readings> {
   await setTimeout(options.settle * 1000)
-  const rounds = [await Promise.all(clusters.map(readUsage))]
-  while (rounds.length <= options.samples) {
+  const readings = [await readUsage(cluster)]
+  while (readings.length <= options.samples) {
     await setTimeout(options.seconds * 1000)
-    rounds.push(await Promise.all(clusters.map(readUsage)))
+    readings.push(await readUsage(cluster))
   }
-  const [theirs = [], ours = []] = clusters.map((_, i) => rounds.map((round) => round[i] ?? []))
+  return readings
+}
+
+function report(title: string, [theirs = [], ours = []]: readonly Readings[]): void {
   const isOnEachNode = ({ pod }: Usage) => /speaker|frr-k8s-daemon/.test(pod)
   const rows = [
     [title, "containers", "working set", "of one core"],
@@ -144,11 +149,19 @@ async function measure(title: string, clusters: readonly DevCluster[]): Promise<
   console.log(`\n${formatTable(rows)}`)
 }
 
-const isDone = await onClusters({ names: ["theirs", "ours"], nodes: nodeCount }, async (clusters) => {
-  await Promise.all(clusters.map((cluster, i) => (i === 0 ? installMetallb(cluster) : installTroupe(cluster))))
-  await Promise.all(clusters.map(serveByLayer2))
-  await measure("layer 2", clusters)
-  await Promise.all(clusters.map(serveByBgp))
-  await measure("BGP with BFD", clusters)
-})
-process.exit(isDone ? 0 : 1)
+const layer2: Readings[] = []
+const bgp: Readings[] = []
+for (const install of [installMetallb, installTroupe]) {
+  const isDone = await onClusters({ names: ["installed"], nodes: nodeCount }, async ([cluster]) => {
+    if (cluster === undefined) return
+    await install(cluster)
+    await serveByLayer2(cluster)
+    layer2.push(await measure(cluster))
+    await serveByBgp(cluster)
+    bgp.push(await measure(cluster))
+  })
+  if (!isDone) process.exit(1)
+}
+report("layer 2", layer2)
+report("BGP with BFD", bgp)
+process.exit()

@@ -52,7 +52,7 @@ export async function measureSizing(
     await cluster.requestService(0)
     await waitFor("an address", () => cluster.hasAddress(0))
     await Promise.all([scrape(cluster, speaker), scrape(cluster, controller), review(controller)])
-    // The controller saves its records by then. A speaker that looks after 1,000 pools is never idle.
+    // The controller saves its records by then.
     await setTimeout(30_000)
 
     for (const [role, daemon] of [
