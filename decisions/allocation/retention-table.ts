@@ -118,8 +118,12 @@ export class RetentionTable {
     // A Service that is displaced again still wants its first addresses back.
     const first = before.find((claim) => getStrength(claim, service, pools) === "displaced")
     const left = had.filter((ip) => !has.includes(ip) && !first?.addresses.includes(ip))
+    const request = digestRequest(service)
+    const origin = before.find(({ addresses }) => addresses.some((ip) => left.includes(ip)))
     const isDisplaced =
       service.type === "LoadBalancer" &&
+      // With a new request, it has not waited for the range to return.
+      (origin?.request ?? request) === request &&
       left.some((ip) => !listed.includes(ip) && isOutside(ip)) &&
       (first?.addresses ?? []).every((ip) => listed.includes(ip))
     // An additional address is missed even if the main ones are settled, and if a restore has yet to create its pool.
@@ -130,8 +134,6 @@ export class RetentionTable {
       ...[...left, ...awaited].filter((ip) => listed.includes(ip) && isOutside(ip)),
     ]
 
-    const request = digestRequest(service)
-    const origin = before.find(({ addresses }) => addresses.some((ip) => left.includes(ip)))
     const digest = isSettled || awaited.length > 0 ? request : origin?.request
     const displaced = omitUndefined<StoredClaim>({
       cause: "displaced",

@@ -46,6 +46,8 @@ export class AddressChecker {
   #returnable = new Map<ServiceKey, readonly string[]>()
   /** `KEY ADDRESS` for each address that a living Service has lost in the pool that comes and goes. */
   readonly #displaced = new Set<string>()
+  /** The addresses of deleted Services that the records have had as held, while no living Service showed the records to be its own. */
+  readonly awaitable = new Set<string>()
   readonly #requested = new Set<string>()
   readonly #readRecords: () => string
 
@@ -61,6 +63,7 @@ export class AddressChecker {
     const before = this.#services.get(key)
     if (service === undefined) this.#services.delete(key)
     else this.#services.set(key, service)
+    if (service === undefined) this.#readAwaitable()
     if (service?.loadBalancerIP !== undefined) this.#requested.add(service.loadBalancerIP)
     for (const address of listAddresses(before))
       if (before && !listAddresses(service).includes(address)) this.#onLost(address, before, service)
@@ -100,6 +103,16 @@ export class AddressChecker {
         return [key, addresses.filter((ip) => releasedAtMs !== undefined || before.includes(ip))]
       }),
     )
+  }
+
+  #readAwaitable(): void {
+    const held = [...parseAddressRecords(this.#readRecords()).records].filter(
+      ([, one]) => one.releasedAtMs === undefined,
+    )
+    const isShown = (key: ServiceKey, address: string) => listAddresses(this.#services.get(key)).includes(address)
+    if (held.some(([key, { addresses }]) => addresses.some((address) => isShown(key, address)))) return
+    for (const [key, { addresses }] of held)
+      if (!this.#services.has(key)) for (const address of addresses) this.awaitable.add(address)
   }
 
   #onAssigned(address: string, service: ParsedService): void {

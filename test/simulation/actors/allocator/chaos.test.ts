@@ -50,8 +50,15 @@ for (const victim of [
     for (const [key, all] of statuses) t.true(all.length <= 2, `${key}: ${all.join(" → ")}`)
   })
 
-// The later seeds have a manual pool that returns for a Service that no longer requests it.
-for (const seed of [...Array.from({ length: 12 }, (_, i) => i + 1), 83, 114, 175_206_072, 809_835_969, 809_836_690])
+const rareSeeds = [
+  // A manual pool returns for a Service that no longer requests it.
+  [83, 114, 175_206_072, 809_835_969, 809_836_690],
+  // A Service changes its request while its range is away, and changes it back.
+  [2_068_898_876, 2_068_899_747],
+  // The only Service in the records is deleted just as the leader changes.
+  [2_068_899_133],
+].flat()
+for (const seed of [...Array.from({ length: 12 }, (_, i) => i + 1), ...rareSeeds])
   test.serial(`faults during Service churn never duplicate, move or give away an address; seed ${seed}`, async (t) => {
     t.deepEqual((await playChaos(seed)).violations, [])
   })

@@ -187,7 +187,9 @@ export async function playChaos(seed: number): Promise<AddressChecker> {
       type === "LoadBalancer" &&
       ingress.length === 0 &&
       loadBalancerIP.startsWith("10.0.3.") &&
-      !shown.has(loadBalancerIP),
+      !shown.has(loadBalancerIP) &&
+      // A new leader cannot tell such records from a backup.
+      !checker.awaitable.has(loadBalancerIP),
   )
   if (waits?.clusterIPs.length === 1) checker.violations.push(`in the end, ${waits.key} waits for a free address`)
   await settle(leader.system.stop())
