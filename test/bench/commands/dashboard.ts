@@ -42,7 +42,7 @@ export async function measureDashboard([program = "", ...words]: readonly string
   const steps = {
     "first view": () => request("model"),
     "the rest of its start": waitForRest,
-    explanation: () => request("explanation?service=team-1/app-12"),
+    explanation: () => request("explanation?service=team-0/app-0"),
     timeline: () => request("past"),
     "a past time": () => request(`model-at?ms=${Date.now() - 60_000}`),
     sessions: () => request("sessions-past"),
