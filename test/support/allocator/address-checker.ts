@@ -7,7 +7,8 @@ import type { ParsedService, ServiceKey } from "../../../config/objects.ts"
  * 1. No write gives an address to a Service that may not share it with one that shows it.
  * 2. No Service loses an address without a cause.
  * 3. No retained address goes to another Service while an equal one is free.
- * 4. A new address is from the pool that the Service and its Namespace select in that revision, unless the Service was displaced from it.
+ * 4. A new address is from the pool that the Service and its Namespace select in that revision, unless the Service was displaced from it,
+ *    or is awaited there and has a slip in its request.
  *
  * It expects the pools and Services of `workload.ts`.
  */
@@ -118,7 +119,9 @@ export class AddressChecker {
   #onAssigned(address: string, service: ParsedService): void {
     this.counts.assigned++
     const { key, resourceVersion } = service
-    if (findPool(address) !== selectPool(service) && !this.#displaced.delete(`${key} ${address}`))
+    const isRestored =
+      this.awaitable.has(address) && service.loadBalancerIP !== undefined && this.#isSlip(address, key, false)
+    if (findPool(address) !== selectPool(service) && !isRestored && !this.#displaced.delete(`${key} ${address}`))
       this.violations.push(
         `revision ${resourceVersion}: ${key} got ${address}, but selects the pool ${selectPool(service)}`,
       )
