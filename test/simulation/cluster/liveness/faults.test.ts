@@ -137,7 +137,8 @@ test("a node that does not forward ranks behind a last resort that does, also if
   const off = new Set<string>()
   const it = buildForwarding(off, { hosts: 2, speakerOf: () => ({ lastResortTaints: ["old"] }) })
   const [first = "", second = ""] = rank(it)
-  const taint = (host: string) => it.api.putNode(it.nodeOf(host, { taints: [{ key: "old", effect: "NoSchedule" }] }))
+  const taints = [{ key: "old", value: "", effect: "NoSchedule" }]
+  const taint = (host: string) => it.api.putNode(it.nodeOf(host, { taints }))
   taint(second)
   await it.settled()
   off.add(first)
