@@ -2,6 +2,7 @@ import { exitCode } from "../common/exit-code.ts"
 import { coversPeer } from "../decisions/announcement/route.ts"
 import type { HealthFinding } from "./health-finding.ts"
 import type { DiagnosisInput } from "./input.ts"
+import { listLastResorts } from "./last-resort.ts"
 import { pluralize } from "./text.ts"
 
 /** The verdict on a list of findings. */
@@ -25,13 +26,8 @@ export function judgeFindings(findings: readonly HealthFinding[]): HealthVerdict
 }
 
 /** Selects the findings about the components, and about the nodes and peers that carry the Service or could take it over. */
-export function selectPathFindings({
-  findings,
-  service,
-  pool,
-  announced,
-  endpoints,
-}: DiagnosisInput): readonly HealthFinding[] {
+export function selectPathFindings(input: DiagnosisInput): readonly HealthFinding[] {
+  const { findings, service, pool, announced, endpoints } = input
   if (findings.length === 0) return findings
 
   const { l2Advertisements = [], bgpAdvertisements = [] } = pool ?? {}
@@ -41,7 +37,9 @@ export function selectPathFindings({
     endpoints.some(({ nodeName }) => nodeName === node)
   const isUsed = (peer: string) => bgpAdvertisements.some((one) => coversPeer(one, peer))
 
-  function isAboutService({ pool: name, services }: HealthFinding) {
+  function isAboutService({ kind, nodes, pool: name, services }: HealthFinding) {
+    // Such a fault can be limited to one address, or to one family of a pool. Only the speakers' verdicts show which.
+    if (kind === "node-fault") return listLastResorts(input).some(({ node }) => nodes?.includes(node))
     if (name === undefined && services === undefined) return true
     return pool?.name.split(",").includes(name ?? "") || services?.includes(service.key)
   }

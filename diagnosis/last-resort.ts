@@ -2,9 +2,7 @@ import { describeLastResort } from "../decisions/announcement/last-resort-reason
 import type { DiagnosisInput } from "./input.ts"
 import { findBgpLastResort, listLayer2Reasons } from "./steps/unannounced/reasons.ts"
 
-const maxListed = 3
-
-/** Describes the first few last-resort nodes of a Service, faults first. `isFault` is false for a planned or passing state. */
+/** Describes the last-resort nodes of a Service, faults first. `isFault` is false for a planned or passing state. */
 export function listLastResorts({ announced: { layer2, verdicts }, nodes }: DiagnosisInput) {
   const election = listLayer2Reasons(layer2 && verdicts.get(layer2.node)).find((reason) => reason.rule === "election")
   const ranked = new Map(
@@ -18,5 +16,5 @@ export function listLastResorts({ announced: { layer2, verdicts }, nodes }: Diag
     const text = `${node} is the last resort because ${describeLastResort(reason)}${condition ? ` (${condition})` : ""}`
     found.push({ node, text, isFault: reason === "not-ready" })
   })
-  return found.sort((a, b) => Number(b.isFault) - Number(a.isFault)).slice(0, maxListed)
+  return found.sort((a, b) => Number(b.isFault) - Number(a.isFault))
 }

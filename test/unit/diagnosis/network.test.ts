@@ -1116,6 +1116,15 @@ test("a last-resort node is named, and is not probed as a next hop while the rou
   t.regex(text ?? "", /n2 is the last resort because the node is shutting down/)
 })
 
+test("a node's fault is a warning only for the Services that avoid the node", (t) => {
+  const findings = [{ kind: "node-fault", result: "warning", nodes: ["n2"], message: "reported" }] as const
+  const isWarned = (objects: readonly JsonObject[]) =>
+    diagnose({ ...knownOf(objects), findings }).warnings.includes("reported")
+  t.false(isWarned(routed))
+  t.false(isWarned(layer2))
+  t.true(isWarned(withReady(routed, "n2", "node is shutting down")))
+})
+
 test("a readiness probe is advised only if some Pod accepts the port", (t) => {
   const advise = (first: ConnectionAttempt) =>
     JSON.stringify(verdictOf(layer2, segment({ pods: [first, refused, refused], ingress: first })).fix)
