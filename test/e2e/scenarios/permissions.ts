@@ -11,6 +11,8 @@ const seldom: Readonly<Record<string, string>> = {
   "controller get /services": "when another client changed a Service between its last watch event and the status write",
   "speaker get metallb.io/servicel2statuses": "when the watch has not shown an object ten seconds after it was written",
   "speaker get metallb.io/servicebgpstatuses": "likewise",
+  "speaker list /namespaces": "during a migration or an upgrade, when MetalLB's or older speakers share the account",
+  "speaker watch /namespaces": "likewise",
   "speaker create troupe.dev/silentnodereports": "when another node falls silent",
   "speaker patch troupe.dev/silentnodereports": "likewise",
 }
