@@ -13,6 +13,8 @@ import type { LabObject } from "../../../lab/kube.ts"
 import { getTestLabNode, startTestLab, type TestLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { buildEndpointSlice, buildLabConfiguration, buildService, systemNamespace } from "../../../lab/objects.ts"
+import { getControlSocketPath } from "../../../lab/router.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { open, startBrowser } from "../../support/browser/chromium.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
@@ -165,6 +167,11 @@ test("a cut node loses its address on the page, in troupe get and in the past, w
 })
 
 test("in the past, a killed speaker has no records and no session", async (t) => {
+  // The node that was cut off may still be reconnecting, while the page shows its last known state.
+  await pollUntil("waiting for the router's sessions", 60_000, async () => {
+    const { out } = await runProgram("birdc", ["-s", getControlSocketPath(layout), "show protocols"])
+    return out.match(/Established/g)?.length === layout.nodes.length
+  })
   await go("#/map")
   await page.getByText("3 of 3 BGP sessions up").waitFor()
   const node = bystander
