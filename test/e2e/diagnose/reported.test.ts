@@ -45,6 +45,7 @@ async function checkFaults(t: ExecutionContext, listFaults: typeof reportedFault
     `${last}/32`,
     lab.layout.nodes.map(({ name }) => name),
   )
+  await waitForBgpStatuses(lab)
 
   // A gratuitous ARP or an earlier fixture must not spare the client its own request.
   await sh(lab.layout.client, "ip neighbor flush all")
@@ -100,6 +101,15 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
       ),
     )
 })
+
+/** The verdict on an aggregate reads the neighbor's status objects, which the speakers write after they have sent the routes. */
+const waitForBgpStatuses = (lab: TestLab) =>
+  pollUntil("waiting for the ServiceBGPStatus objects", 20_000, async () => {
+    const objects = await lab.kube.list("/apis/metallb.io/v1beta1/servicebgpstatuses")
+    const names = objects.map(({ status }) => (status as { serviceName?: string } | undefined)?.serviceName)
+    // An object gets its status in a second request.
+    return !names.includes(undefined) && names.filter((name) => name === "contested").length === lab.layout.nodes.length
+  })
 
 /** Writes a node's address into the status, as ServiceLB of k3s does. */
 const overwriteStatus = (lab: TestLab, name: string, ip: string) =>
