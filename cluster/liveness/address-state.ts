@@ -142,7 +142,7 @@ export interface AddressView
   readonly isListening: boolean
   /** It was replaced, and leaves addresses where they are until gossip has spread its hold-down. */
   readonly isHeldDown: boolean
-  /** See `FailureDetector.isDeaf`. */
+  /** See `FailureDetector.isDeaf` and `LinkTest.isOutdated`. */
   readonly isDeaf: () => boolean
   /** Returns true if the speaker's heartbeats have arrived, and it has not failed since. */
   readonly isReachable: (name: string) => boolean

@@ -60,6 +60,8 @@ export class MonitoredPeer {
   /** Its last ack said that this node was replaced. */
   reportsReplaced = false
   hasBeenSilent = false
+  /** When it was last found dead although its own heartbeats still arrived. */
+  unheardMs = -Infinity
   #phase: PeerPhase = { kind: "unseen" }
   readonly #roundTripsMs: number[] = []
 

@@ -1,4 +1,5 @@
 import type { SuspectMessage } from "../../protocols/memberlist/message.ts"
+import { onDead } from "./membership.ts"
 import { getNodeEndpoint, isLive } from "./state.ts"
 import { sendWithGossip, setTimer, type StepContext } from "./step-context.ts"
 
@@ -15,6 +16,7 @@ export function recordInboundTraffic(context: StepContext): void {
   const { draft, nowMs } = context
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs
+  draft.silentTicks = 0
   if (!Number.isFinite(silentMs) || silentMs <= silentIntervals * draft.settings.probeIntervalMs) return
   // This node was probably cut off. So drop its queued claims that other members have failed.
   // MetalLB sends them, which causes needless failovers.
@@ -36,3 +38,19 @@ export function recordInboundTraffic(context: StepContext): void {
 }
 
 const silentIntervals = 3
+/** Longer than a switch's port takes to forward again under the classic spanning tree protocol, which is 30 s. */
+const loneIntervals = 35
+
+/**
+ * Gives up all members once none has been heard for `loneIntervals`. A node that reaches none probes only one in eight intervals, so
+ * the last survivor of a large cluster would otherwise take minutes.
+ */
+export function countSilence(context: StepContext): void {
+  const { draft } = context
+  const others = draft.silentTicks++ < loneIntervals ? [] : [...draft.nodes.values()].filter(isLive)
+  if (others.length <= 1) return
+  for (const { name, incarnation } of others)
+    if (name !== draft.name) onDead(context, { kind: "dead", node: name, from: draft.name, incarnation })
+  // The others may still hear this node, and would believe it.
+  draft.queue = draft.queue.filter(({ isAccusation }) => !isAccusation)
+}

@@ -8,6 +8,7 @@ import {
 } from "../../protocols/memberlist/message.ts"
 import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
 import { adjustHealthScore } from "./health.ts"
+import { countSilence } from "./isolation.ts"
 import { reapDeadNodes, onSuspect } from "./membership.ts"
 import { onVerifyAck } from "./verify.ts"
 import { formatNodeAddress, type GossipIpAndPort, getNodeEndpoint, isLive, swimLimits, type SwimNode } from "./state.ts"
@@ -30,6 +31,7 @@ export function onProbeTick(context: StepContext): void {
   const lateMs = Math.max(0, nowMs - draft.nextProbeMs)
   draft.nextProbeMs += (Math.floor(lateMs / probeIntervalMs) + 1) * probeIntervalMs
   setTimer(context, "probe", draft.nextProbeMs - nowMs)
+  countSilence(context)
   if (draft.probe) draft.isProbeDue = true
   else probeNext(context)
 }

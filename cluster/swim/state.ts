@@ -119,6 +119,8 @@ export interface SwimState extends SwimConfig {
   readonly suspicions: ReadonlyMap<string, SwimSuspicion>
   /** When this node last received a gossip message. */
   readonly lastReceivedMs: number
+  /** The probe intervals since then. A pause of this process counts as one. */
+  readonly silentTicks: number
   readonly queue: readonly Broadcast[]
   readonly queued: number
   /** The time of the next gossip round, which sends the queued membership updates to a few random members. */
@@ -253,6 +255,7 @@ export function initialSwimState(config: SwimConfig): SwimState {
     leaving: "no",
     suspicions: new Map(),
     lastReceivedMs: Number.NEGATIVE_INFINITY,
+    silentTicks: 0,
     queue: [],
     queued: 0,
     nextGossipMs: 0,

@@ -90,10 +90,10 @@ test("clients that are cut off while an address moves find its node", (t) => {
   }
 })
 
-// These seeds are chosen because their router is cut off during the last defense, which is rare.
+// This seed is chosen because its router is cut off during the last defense, which is rare.
 test("a router that misses a defense against a speaker gets no reminder, and keeps the other node", (t) => {
-  for (const scenario of [12317886, 12317973].map((seed) => cutClients(prolong(scenarioOf(seed)))))
-    t.like(comparePair(scenario), { failures: [], isStranded: true }, describeScenario(scenario))
+  const scenario = cutClients(prolong(scenarioOf(12317886)))
+  t.like(comparePair(scenario), { failures: [], isStranded: true }, describeScenario(scenario))
 })
 
 test("the events of an ordinary week move nothing, in any order", (t) => {

@@ -227,6 +227,20 @@ test("a node that was isolated notifies its suspects and gives them time to refu
   t.is(harness.node("b").state, "dead", "it had its time")
 })
 
+test("a node that hears nobody for 35 probe intervals gives up all members, and tells none", (t) => {
+  const harness = new Harness().with(..."bcdefghijk")
+  const countDead = () => [...harness.state.nodes.values()].filter(({ state }) => state === "dead").length
+  const tick = (times: number) => {
+    for (let i = 0; i < times; i++) harness.after(1000).timer("probe")
+  }
+  tick(30)
+  harness.receive(aliveAt("b", 1)).after(600_000)
+  tick(35)
+  t.is(countDead(), 0, "a packet starts the count again, and a pause counts as one interval")
+  tick(1)
+  t.deepEqual([countDead(), harness.node("self").state, harness.state.queue], [10, "alive", []])
+})
+
 test("a suspicion timer of an entry that changed since does nothing", (t) => {
   const harness = new Harness().with("b")
   harness.receive({ kind: "suspect", node: "b", incarnation: 1, from: "c" }).receive(aliveAt("b", 2))

@@ -175,7 +175,7 @@ test("an elected stand-in does not pull the clients away from a lower rank that 
 test("new clients no longer get the owner's MAC once a node whose heartbeats do not arrive has announced", (t) => {
   const scene = start().begin("upgrade", 0).begin("heartbeats-blocked", 2).run(4000)
   scene.node(2).announce(address, "once")
-  t.false(scene.run(10).replies.includes(0))
+  t.false(scene.run(30).replies.includes(0))
 })
 
 test("a host outside the cluster does not end a stand-in by announcing the address", (t) => {
