@@ -34,8 +34,16 @@ const twoFiles = "--concurrency=2"
 const lazyGo = { GOGC: "400" }
 
 const labTests = readdirSync("test/e2e").flatMap((name) => (name === "cluster" ? [] : [`test/e2e/${name}`]))
-/** This compares the two API servers, against each of which the gate runs the scenarios. */
-const nightlyFiles = ["test/e2e/scenarios/same-responses.test.ts"]
+/** Only the nightly stages `labs` and `clusters` run these, which keeps the gate within 30 minutes. */
+const nightlyFiles = [
+  // The gate runs the scenarios against kube-apiserver, and its labs use the embedded server.
+  "test/e2e/scenarios/embedded.test.ts",
+  "test/e2e/scenarios/same-responses.test.ts",
+  // The gate's cluster has a diagnosis of healthy Services too.
+  "test/e2e/diagnose/healthy.test.ts",
+  "test/e2e/cluster/guides.test.ts",
+]
+const isDue = (file) => env.TROUPE_TEST_NIGHTLY || !nightlyFiles.includes(file)
 /** The tests whose subject is a peer that `test/newest/with-peers.sh` replaces. */
 const peerTests = [
   ...["address-source", "witness", "lab/bgp-guide.test.ts", "lab/demo.test.ts"].map((name) => `test/e2e/${name}`),
@@ -193,8 +201,9 @@ async function runLabs() {
   const alone = "test/integration/io/priority.test.ts"
   const isOk = await runAva([alone])
   // ava starts listed files in their order. The labs take longest, so they go first.
-  const left = [alone, ...(env.TROUPE_TEST_NIGHTLY ? [] : nightlyFiles)]
-  const others = [...labTests, "test/integration"].flatMap(listTestFiles).filter((file) => !left.includes(file))
+  const others = [...labTests, "test/integration"]
+    .flatMap(listTestFiles)
+    .filter((file) => file !== alone && isDue(file))
   return (await runAva([...others, threeFiles], lazyGo)) && isOk
 }
 
@@ -207,7 +216,8 @@ async function runClusters() {
     console.log,
     lazyGo,
   )
-  return isBuilt && runAva(["test/e2e/cluster", twoFiles], { ...lazyGo, TROUPE_TEST_IMAGE: image })
+  const files = listTestFiles("test/e2e/cluster").filter(isDue)
+  return isBuilt && runAva([...files, twoFiles], { ...lazyGo, TROUPE_TEST_IMAGE: image })
 }
 
 async function runChanged() {
