@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { heartbeatsTopic, type NodeHeartbeatReport } from "../../cluster/messages.ts"
 import type { NetworkInterface, NetworkResult, PacketSocket } from "../../common/host-network.ts"
 import { getProbePort, probeAddresses } from "../../common/pass-table.ts"
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
@@ -10,7 +11,6 @@ import type { Ip, IpFamily } from "../../protocols/ip.ts"
 import { buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
-import { heartbeatsTopic, type NodeHeartbeatReport } from "../layer2/messages.ts"
 import { healthTopic, type NodeHealth } from "../node-health/messages.ts"
 import { createClientTest } from "./clients.ts"
 import {

@@ -43,13 +43,13 @@ const loneIntervals = 35
 
 /**
  * Gives up all members once none has been heard for `loneIntervals`. A node that reaches none probes only one in eight intervals, so
- * the last survivor of a large cluster would otherwise take minutes.
+ * the last survivor of a large cluster would otherwise take minutes. Heartbeats must agree. Without them, all nodes would
+ * announce every address after an outage of the switch.
  */
 export function countSilence(context: StepContext): void {
   const { draft } = context
-  const others = draft.silentTicks++ < loneIntervals ? [] : [...draft.nodes.values()].filter(isLive)
-  if (others.length <= 1) return
-  for (const { name, incarnation } of others)
+  if (draft.silentTicks++ < loneIntervals || !draft.isAlone) return
+  for (const { name, incarnation } of [...draft.nodes.values()].filter(isLive))
     if (name !== draft.name) onDead(context, { kind: "dead", node: name, from: draft.name, incarnation })
   // The others may still hear this node, and would believe it.
   draft.queue = draft.queue.filter(({ isAccusation }) => !isAccusation)

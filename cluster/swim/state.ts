@@ -121,6 +121,8 @@ export interface SwimState extends SwimConfig {
   readonly lastReceivedMs: number
   /** The probe intervals since then. A pause of this process counts as one. */
   readonly silentTicks: number
+  /** True while this node sends heartbeats, and no speaker answers them. */
+  readonly isAlone: boolean
   readonly queue: readonly Broadcast[]
   readonly queued: number
   /** The time of the next gossip round, which sends the queued membership updates to a few random members. */
@@ -157,6 +159,7 @@ export type SwimEvent =
   | { readonly kind: "no-reply"; readonly exchange: string; readonly reason: string }
   | { readonly kind: "timer"; readonly timer: string }
   | { readonly kind: "peers"; readonly peers: readonly GossipIpAndPort[] }
+  | { readonly kind: "alone"; readonly isAlone: boolean }
   /** Replaces the metadata that this node publishes to the other gossip members. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
   /** Starts a push/pull (full state exchange) with the node. */
@@ -256,6 +259,7 @@ export function initialSwimState(config: SwimConfig): SwimState {
     suspicions: new Map(),
     lastReceivedMs: Number.NEGATIVE_INFINITY,
     silentTicks: 0,
+    isAlone: false,
     queue: [],
     queued: 0,
     nextGossipMs: 0,

@@ -90,6 +90,9 @@ export function stepSwim(
     case "peers":
       setPeers(context, event.peers)
       break
+    case "alone":
+      context.draft.isAlone = event.isAlone
+      break
     case "meta":
       updateMeta(context, event.meta)
       break

@@ -228,11 +228,14 @@ test("a node that was isolated notifies its suspects and gives them time to refu
 })
 
 test("a node that hears nobody for 35 probe intervals gives up all members, and tells none", (t) => {
-  const harness = new Harness().with(..."bcdefghijk")
+  const harness = new Harness().with(..."bcdefghijk".split(""))
   const countDead = () => [...harness.state.nodes.values()].filter(({ state }) => state === "dead").length
   const tick = (times: number) => {
     for (let i = 0; i < times; i++) harness.after(1000).timer("probe")
   }
+  tick(60)
+  t.is(countDead(), 0, "gossip alone is no evidence")
+  harness.receive(aliveAt("b", 1)).put({ kind: "alone", isAlone: true })
   tick(30)
   harness.receive(aliveAt("b", 1)).after(600_000)
   tick(35)
