@@ -8,7 +8,7 @@ import type { ParsedService, ServiceKey } from "../../../config/objects.ts"
  * 2. No Service loses an address without a cause.
  * 3. No retained address goes to another Service while an equal one is free.
  * 4. A new address is from the pool that the Service and its Namespace select in that revision, unless the Service was displaced from it,
- *    or is awaited there and has a slip in its request.
+ *    or is awaited there, and has a slip in its request or had the address under the same request.
  *
  * It expects the pools and Services of `workload.ts`.
  */
@@ -22,6 +22,8 @@ interface Holding {
 const getKey = ({ annotations }: ParsedService) => annotations["metallb.io/allow-shared-ip"]
 const getPool = ({ annotations }: ParsedService) => annotations["metallb.io/address-pool"]
 const listAddresses = (service: ParsedService | undefined) => service?.ingress.map(({ ip }) => ip) ?? []
+const describeHolding = (address: string, service: ParsedService) =>
+  `${service.key} ${address} ${getPool(service)} ${service.loadBalancerIP}`
 const mayShare = (a: ParsedService, b: ParsedService) =>
   getKey(a) !== undefined &&
   getKey(a) === getKey(b) &&
@@ -49,6 +51,8 @@ export class AddressChecker {
   readonly #displaced = new Set<string>()
   /** The addresses of deleted Services that the records have had as held, while no living Service showed the records to be its own. */
   readonly awaitable = new Set<string>()
+  /** Each address that a Service has shown, with its key and request. */
+  readonly #shown = new Set<string>()
   readonly #requested = new Set<string>()
   readonly #readRecords: () => string
 
@@ -72,6 +76,7 @@ export class AddressChecker {
     for (const address of listAddresses(service)) {
       if (!listAddresses(before).includes(address)) this.#onAssigned(address, service)
       this.#holdings.get(address)?.get(key)?.versions.push(service)
+      this.#shown.add(describeHolding(address, service))
       this.#markCauses(address)
     }
     for (const [address, owner] of this.#retained) if (owner === key) this.#retained.delete(address)
@@ -119,8 +124,8 @@ export class AddressChecker {
   #onAssigned(address: string, service: ParsedService): void {
     this.counts.assigned++
     const { key, resourceVersion } = service
-    const isRestored =
-      this.awaitable.has(address) && service.loadBalancerIP !== undefined && this.#isSlip(address, key, false)
+    const isSlip = service.loadBalancerIP !== undefined && this.#isSlip(address, key, false)
+    const isRestored = this.awaitable.has(address) && (isSlip || this.#shown.has(describeHolding(address, service)))
     if (findPool(address) !== selectPool(service) && !isRestored && !this.#displaced.delete(`${key} ${address}`))
       this.violations.push(
         `revision ${resourceVersion}: ${key} got ${address}, but selects the pool ${selectPool(service)}`,

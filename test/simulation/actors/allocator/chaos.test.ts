@@ -56,7 +56,7 @@ const rareSeeds = [
   // A Service changes its request while its range is away, and changes it back.
   [2_068_898_876, 2_068_899_747],
   // The only Service in the records is deleted just as the leader changes.
-  [2_068_899_133, 90_020_891],
+  [2_068_899_133, 90_020_891, 1_964_454_849],
 ].flat()
 for (const seed of [...Array.from({ length: 12 }, (_, i) => i + 1), ...rareSeeds])
   test.serial(`faults during Service churn never duplicate, move or give away an address; seed ${seed}`, async (t) => {
