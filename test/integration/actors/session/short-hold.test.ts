@@ -60,7 +60,7 @@ function connect(t: ExecutionContext, peer: DesiredBgpPeer, options?: Parameters
 }
 
 live("FRR with a minimum refuses one OPEN, and none once that is known", async (t) => {
-  const { link } = await startRouter(t, "FRR", "bgp minimum-holdtime 30")
+  const { link, router } = await startRouter(t, "FRR", "bgp minimum-holdtime 30")
   const first = connect(t, buildPeer(link))
   t.like(await first.reached("router", "established"), {
     shortHold: "refused",
@@ -68,6 +68,8 @@ live("FRR with a minimum refuses one OPEN, and none once that is known", async (
     messages: { received: { notifications: 1 } },
   })
   await first.system.stop()
+  // Until FRR has cleared the old session, it answers a new connection with a Cease.
+  await until(() => /BGP state = (Active|Connect)/.test(router.query("show bgp neighbors")), "the end of the session")
   const next = connect(t, buildPeer(link, { refusesShortHold: true }))
   t.like(await next.reached("router", "established"), {
     shortHold: "refused",
