@@ -1,4 +1,5 @@
 import type { Ip } from "../../protocols/ip.ts"
+import { lossyPath } from "./settings.ts"
 import type { SegmentContext, SegmentEnvironment } from "./state.ts"
 
 const intervalMs = 1000
@@ -9,6 +10,8 @@ const maxMisses = 5
 interface Holder {
   readonly ip: Ip
   readonly mac: string
+  /** The unanswered requests that it is allowed before its first reply. */
+  readonly tries: number
   triesLeft: number
   dueMs: number
   hasReplied: boolean
@@ -22,6 +25,8 @@ export class Holders {
   readonly #host: SegmentEnvironment
   readonly #context: SegmentContext
   readonly #byName = new Map<string, Holder>()
+  /** When each of the recent holders was dropped for its silence. */
+  readonly #droppedMs = new Map<string, number>()
 
   constructor(context: SegmentContext) {
     this.#context = context
@@ -46,9 +51,16 @@ export class Holders {
   /** Handles an announcement. Returns false if the speaker was a holder already. */
   add(name: string, ip: Ip, mac: string): boolean {
     const known = this.#byName.get(name)
-    if (known !== undefined) known.triesLeft = Math.max(known.triesLeft, maxMisses)
-    else this.#byName.set(name, { ip, mac, triesLeft: maxMisses, dueMs: this.#host.nowMs(), hasReplied: false })
-    return known === undefined
+    if (known !== undefined) {
+      known.triesLeft = Math.max(known.triesLeft, known.tries)
+      return false
+    }
+    const nowMs = this.#host.nowMs()
+    for (const [each, atMs] of this.#droppedMs) if (nowMs - atMs > lossyPath.forMs) this.#droppedMs.delete(each)
+    // A path that loses most replies would otherwise move the clients every few seconds.
+    const tries = this.#droppedMs.has(name) ? lossyPath.detectionMs / retryMs : maxMisses
+    this.#byName.set(name, { ip, mac, tries, triesLeft: tries, dueMs: nowMs, hasReplied: false })
+    return true
   }
 
   delete(name: string): boolean {
@@ -60,7 +72,7 @@ export class Holders {
     if (holder?.ip !== ip) return
     if (!holder.hasReplied) this.#host.onAnsweringChange()
     holder.hasReplied = true
-    holder.triesLeft = maxMisses + Math.ceil(this.#context.config.detectionMs / retryMs)
+    holder.triesLeft = holder.tries + Math.ceil(this.#context.config.detectionMs / retryMs)
     holder.dueMs = this.#host.nowMs() + intervalMs
   }
 
@@ -70,8 +82,10 @@ export class Holders {
     const { size } = this.#byName
     for (const [name, holder] of this.#byName) {
       if (nowMs < holder.dueMs) continue
-      if (holder.triesLeft === 0) this.#byName.delete(name)
-      else if (this.#host.resolve(holder.ip, holder.mac) !== "limited") holder.triesLeft--
+      if (holder.triesLeft === 0) {
+        this.#byName.delete(name)
+        this.#droppedMs.set(name, nowMs)
+      } else if (this.#host.resolve(holder.ip, holder.mac) !== "limited") holder.triesLeft--
       holder.dueMs = nowMs + retryMs
     }
     return this.#byName.size < size

@@ -39,7 +39,7 @@ export function recordInboundTraffic(context: StepContext): void {
 
 const silentIntervals = 3
 /** Longer than a switch's port takes to forward again under the classic spanning tree protocol, which is 30 s. */
-const loneIntervals = 35
+const loneIntervals = 31
 
 /**
  * Gives up all members once none has been heard for `loneIntervals`. A node that reaches none probes only one in eight intervals, so

@@ -62,11 +62,11 @@ test("on isolated switch ports, only the first rank reminds", async (t) => {
   t.is(it.cache.get(web), it.leader)
 })
 
-test("the last of eight nodes has the address after 40 s", async (t) => {
+test("the last of eight nodes has the address after 35 s", async (t) => {
   const it = await start({ hosts: 8 })
   const survivor = rankCandidates(it.hosts, web, () => 0).at(-1)?.node
   for (const host of it.hosts) if (host !== survivor) it.sim.network.kill(host)
-  t.deepEqual(await it.run(40), [survivor])
+  t.deepEqual(await it.run(35), [survivor])
 })
 
 test("an interface that receives only broadcasts, as an ipvlan does, takes no address", async (t) => {

@@ -227,7 +227,7 @@ test("a node that was isolated notifies its suspects and gives them time to refu
   t.is(harness.node("b").state, "dead", "it had its time")
 })
 
-test("a node that hears nobody for 35 probe intervals gives up all members, and tells none", (t) => {
+test("a node that hears nobody for 31 probe intervals gives up all members, and tells none", (t) => {
   const harness = new Harness().with(..."bcdefghijk".split(""))
   const countDead = () => [...harness.state.nodes.values()].filter(({ state }) => state === "dead").length
   const tick = (times: number) => {
@@ -238,7 +238,7 @@ test("a node that hears nobody for 35 probe intervals gives up all members, and 
   harness.receive(aliveAt("b", 1)).put({ kind: "alone", isAlone: true })
   tick(30)
   harness.receive(aliveAt("b", 1)).after(600_000)
-  tick(35)
+  tick(31)
   t.is(countDead(), 0, "a packet starts the count again, and a pause counts as one interval")
   tick(1)
   t.deepEqual([countDead(), harness.node("self").state, harness.state.queue], [10, "alive", []])

@@ -132,3 +132,29 @@ test("a replayed ping does not silence a replaced leader that has had to take it
   const addresses = [{ ip: address, kind: "announces", sinceMs: 2 ** 46, rank: "ranks-above-peer" }] as const
   t.deepEqual(scene.replay(0, { ...ping, addresses }).replies, [0])
 })
+
+test("a holder that is known only by its replies for one address does not keep another that it has lost", (t) => {
+  const scene = startUnheard("dead", { nodes: 2 }).set(1, {
+    addresses: [address, other].map((each) => ({ ip: each, role: "own", ahead: ["node-0000"] })),
+  })
+  scene.node(0).announce(other, "once")
+  t.deepEqual(scene.run(5000).answering(other), [])
+  scene.set(1, {
+    addresses: [
+      { ...own, ahead: ["node-0000"] },
+      { ...own, ip: other },
+    ],
+  })
+  t.deepEqual([scene.run(1000).answering(other), scene.answering(address)], [[1], [0]])
+})
+
+test("a holder that was given up and returns keeps the clients through the next gaps, but not when it dies", (t) => {
+  const scene = startUnheard("dead", { nodes: 2 }).run(5000)
+  const loseReplies = () => {
+    const before = scene.moveCount
+    scene.suffer(5000, "cannot-send", 0).node(0).announce(address, "once")
+    return scene.run(5000).moveCount - before
+  }
+  t.deepEqual([loseReplies(), loseReplies(), loseReplies(), scene.clientsOn], [2, 0, 0, 0])
+  between(t, scene.begin("power-off", 0).timeMove(), 6000, 9000)
+})
