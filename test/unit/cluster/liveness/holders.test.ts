@@ -158,3 +158,9 @@ test("a holder that was given up and returns keeps the clients through the next 
   t.deepEqual([loseReplies(), loseReplies(), loseReplies(), scene.clientsOn], [2, 0, 0, 0])
   between(t, scene.begin("power-off", 0).timeMove(), 6000, 9000)
 })
+
+test("a new address is answered although its first rank is a holder that has never heard of it", (t) => {
+  const scene = startUnheard("dead", { nodes: 2 }).run(5000)
+  scene.set(1, { addresses: [address, other].map((each) => ({ ip: each, role: "own", ahead: ["node-0000"] })) })
+  t.deepEqual([scene.run(1000).answering(other), scene.answering(address)], [[1], [0]])
+})
