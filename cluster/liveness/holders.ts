@@ -84,7 +84,8 @@ export class Holders {
       if (nowMs < holder.dueMs) continue
       if (holder.triesLeft === 0) {
         this.#byName.delete(name)
-        this.#droppedMs.set(name, nowMs)
+        // One that has never replied may receive no requests, and clients without a cache would wait for it.
+        if (holder.hasReplied) this.#droppedMs.set(name, nowMs)
       } else if (this.#host.resolve(holder.ip, holder.mac) !== "limited") holder.triesLeft--
       holder.dueMs = nowMs + retryMs
     }
