@@ -34,14 +34,33 @@ const twoFiles = "--concurrency=2"
 const lazyGo = { GOGC: "400" }
 
 const labTests = readdirSync("test/e2e").flatMap((name) => (name === "cluster" ? [] : [`test/e2e/${name}`]))
+/** It takes as long as the tests of the gate's cluster, and needs less CPU time than a second one. */
+const besideCluster = "test/e2e/scenarios/kube-apiserver.test.ts"
 /** Only the nightly stages `labs` and `clusters` run these, which keeps the gate within 30 minutes. */
 const nightlyFiles = [
   // The gate runs the scenarios against kube-apiserver, and its labs use the embedded server.
   "test/e2e/scenarios/embedded.test.ts",
   "test/e2e/scenarios/same-responses.test.ts",
-  // The gate's cluster has a diagnosis of healthy Services too.
+  // The gate has other labs for the diagnosis, the page and the history, and its cluster is diagnosed too.
+  "test/e2e/diagnose/faults.test.ts",
   "test/e2e/diagnose/healthy.test.ts",
+  "test/e2e/diagnose/reported.test.ts",
+  "test/e2e/page/faults.test.ts",
+  "test/e2e/page/state.test.ts",
+  "test/e2e/history/past.test.ts",
+  // The gate installs the command of its named release.
+  "test/e2e/package/install.test.ts",
+  // These compare the command with kubectl.
+  "test/integration/command/kubectl.test.ts",
+  "test/integration/kubernetes/client/kubectl/same-as-kubectl.test.ts",
+  // These install the chart again and again. The gate has one cluster with its defaults, and the tutorial.
+  "test/e2e/operator/clumsy.test.ts",
+  "test/e2e/operator/initial-pool.test.ts",
+  "test/e2e/cluster/from-metallb.test.ts",
   "test/e2e/cluster/guides.test.ts",
+  // These interrupt the lab and the development cluster.
+  "test/e2e/lab/refusals.test.ts",
+  "test/e2e/cluster/command.test.ts",
 ]
 const isDue = (file) => env.TROUPE_TEST_NIGHTLY || !nightlyFiles.includes(file)
 /** The tests whose subject is a peer that `test/newest/with-peers.sh` replaces. */
@@ -70,7 +89,7 @@ const realStages = {
   "With a named repository": () => runScript("test/e2e/operator/published.ts"),
   Bundle: useBundle,
   "Integration and lab tests": runLabs,
-  // A Kubernetes cluster would slow down all other tests, so these run last.
+  // A Kubernetes cluster would slow down the labs, so these run last.
   "Cluster tests": runClusters,
 }
 const nightlyStages = {
@@ -200,10 +219,11 @@ async function runLabs() {
   // This file holds a CPU at real-time priority for ten seconds, which can stall another test for longer than BFD allows.
   const alone = "test/integration/io/priority.test.ts"
   const isOk = await runAva([alone])
-  // ava starts listed files in their order. The labs take longest, so they go first.
-  const others = [...labTests, "test/integration"]
-    .flatMap(listTestFiles)
-    .filter((file) => file !== alone && isDue(file))
+  // ava starts listed files in their order. The longest go first, so that none runs alone at the end.
+  const folders = [...labTests, "test/integration/cluster", "test/integration/interop", "test/integration"]
+  const others = [...new Set(folders.flatMap(listTestFiles))].filter(
+    (file) => file !== alone && file !== besideCluster && isDue(file),
+  )
   return (await runAva([...others, threeFiles], lazyGo)) && isOk
 }
 
@@ -216,7 +236,7 @@ async function runClusters() {
     console.log,
     lazyGo,
   )
-  const files = listTestFiles("test/e2e/cluster").filter(isDue)
+  const files = [besideCluster, ...listTestFiles("test/e2e/cluster").filter(isDue)]
   return isBuilt && runAva([...files, twoFiles], { ...lazyGo, TROUPE_TEST_IMAGE: image })
 }
 

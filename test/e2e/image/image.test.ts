@@ -34,28 +34,29 @@ if (isNightly)
     t.true(fs.readFileSync(again).equals(fs.readFileSync(archive)))
   })
 
-live("a release names the given repository, and keeps other files in its output directory", (t) => {
-  t.timeout(300_000)
-  const output = path.join(directory, "release")
-  fs.mkdirSync(output)
-  fs.writeFileSync(path.join(output, "notes.txt"), "mine")
-  fs.symlinkSync("notes.txt", path.join(output, "SHA256SUMS"))
-  const repository = "registry.example:5000/lb/troupe"
-  const built = spawnSync(
-    process.execPath,
-    ["deploy/release/build.ts", "--output", output, "--repository", repository],
-    { encoding: "utf8" },
-  )
-  t.is(built.status, 0, built.stderr)
-  t.regex(built.stderr, /^\[\d+ s\] Packing[^]* Bundling[^]* arm64 …/m, "it shows its progress")
-  const shell = (script: string) => execFileSync("sh", ["-ec", script], { cwd: output, encoding: "utf8" })
-  t.is(shell("cat notes.txt"), "mine")
-  t.regex(shell("sha256sum --check SHA256SUMS"), /^((troupe|metallb)-\S+: OK\n){10}$/)
-  for (const script of ["cat *.yaml", "tar xzOf troupe-[0-9]*.tgz", "tar xOf *-image.tar index.json"]) {
-    t.true(shell(script).includes(repository), script)
-    t.false(shell(script).includes(release.image), script)
-  }
-})
+if (isNightly)
+  live("a release names the given repository, and keeps other files in its output directory", (t) => {
+    t.timeout(300_000)
+    const output = path.join(directory, "release")
+    fs.mkdirSync(output)
+    fs.writeFileSync(path.join(output, "notes.txt"), "mine")
+    fs.symlinkSync("notes.txt", path.join(output, "SHA256SUMS"))
+    const repository = "registry.example:5000/lb/troupe"
+    const built = spawnSync(
+      process.execPath,
+      ["deploy/release/build.ts", "--output", output, "--repository", repository],
+      { encoding: "utf8" },
+    )
+    t.is(built.status, 0, built.stderr)
+    t.regex(built.stderr, /^\[\d+ s\] Packing[^]* Bundling[^]* arm64 …/m, "it shows its progress")
+    const shell = (script: string) => execFileSync("sh", ["-ec", script], { cwd: output, encoding: "utf8" })
+    t.is(shell("cat notes.txt"), "mine")
+    t.regex(shell("sha256sum --check SHA256SUMS"), /^((troupe|metallb)-\S+: OK\n){10}$/)
+    for (const script of ["cat *.yaml", "tar xzOf troupe-[0-9]*.tgz", "tar xOf *-image.tar index.json"]) {
+      t.true(shell(script).includes(repository), script)
+      t.false(shell(script).includes(release.image), script)
+    }
+  })
 
 const files = (root: string): string[] =>
   fs
@@ -120,15 +121,16 @@ for (const [architecture, triplet, loader, node] of [
   })
 }
 
-live("the Dockerfile's build stage writes the files, modes and capabilities of the release", async (t) => {
-  const [layers, root] = [path.join(directory, "layers"), path.join(directory, "copied")]
-  await unpackImage(layers, { os: "linux", architecture: "arm64" })
-  // `compare.ts` checks a real build in the same way, which needs a container engine.
-  const lastStage = fs.readFileSync("Dockerfile", "utf8").split("\nFROM scratch\n")[1] ?? ""
-  for (const [, layer] of lastStage.matchAll(/^COPY --from=build \/layers\/(\w+) \/$/gm))
-    execFileSync("cp", ["--archive", `${layers}/${layer}/.`, root])
-  t.deepEqual(describeFiles(root), describeFiles(roots.arm64))
-})
+if (isNightly)
+  live("the Dockerfile's build stage writes the files, modes and capabilities of the release", async (t) => {
+    const [layers, root] = [path.join(directory, "layers"), path.join(directory, "copied")]
+    await unpackImage(layers, { os: "linux", architecture: "arm64" })
+    // `compare.ts` checks a real build in the same way, which needs a container engine.
+    const lastStage = fs.readFileSync("Dockerfile", "utf8").split("\nFROM scratch\n")[1] ?? ""
+    for (const [, layer] of lastStage.matchAll(/^COPY --from=build \/layers\/(\w+) \/$/gm))
+      execFileSync("cp", ["--archive", `${layers}/${layer}/.`, root])
+    t.deepEqual(describeFiles(root), describeFiles(roots.arm64))
+  })
 
 live(
   "the SBOM has Debian with its source packages, Node.js with its CPE, and every library of the license file",

@@ -97,7 +97,7 @@ test("without apt, a release has all but the image, and its command runs where n
 })
 
 requires(linux)("the bundled controller assigns an address, and its log names the source of each line", async (t) => {
-  const root = path.join(temporaryDirectory(), "root")
+  const root = process.env["TROUPE_BUNDLE"] ?? path.join(temporaryDirectory(), "root")
   await promisify(execFile)(process.execPath, ["test/support/bundled/write.ts", root])
   const scripts = fs.globSync(`${root}/app/*.mjs`).map((file) => fs.readFileSync(file, "utf8"))
   t.false(
@@ -108,7 +108,7 @@ requires(linux)("the bundled controller assigns an address, and its log names th
   t.teardown(close)
   api.objects.put(pool("p", "10.0.0.0/24"))
   api.objects.put(service("a"))
-  const config = path.join(root, "kubeconfig")
+  const config = path.join(temporaryDirectory(), "kubeconfig")
   fs.writeFileSync(config, kubeconfig(api.url))
   const flags = [
     `--kubeconfig=${config}`,
