@@ -219,12 +219,18 @@ async function runLabs() {
   // This file holds a CPU at real-time priority for ten seconds, which can stall another test for longer than BFD allows.
   const alone = "test/integration/io/priority.test.ts"
   const isOk = await runAva([alone])
+  // These mostly wait for timers, so they get a place of their own.
+  const idle = ["cluster", "actors/session", "actors/frr"]
+    .flatMap((name) => listTestFiles(`test/integration/${name}`))
+    .concat(listTestFiles("test/e2e/address-source"))
   // ava starts listed files in their order. The longest go first, so that none runs alone at the end.
-  const folders = [...labTests, "test/integration/cluster", "test/integration/interop", "test/integration"]
-  const others = [...new Set(folders.flatMap(listTestFiles))].filter(
-    (file) => file !== alone && file !== besideCluster && isDue(file),
-  )
-  return (await runAva([...others, threeFiles], lazyGo)) && isOk
+  const all = new Set([...labTests, "test/integration/interop", "test/integration"].flatMap(listTestFiles))
+  const others = [...all.difference(new Set([alone, besideCluster, ...idle]))].filter(isDue)
+  const results = await Promise.all([
+    runAva([...others, threeFiles], lazyGo),
+    runAva([...idle, "--concurrency=1"], lazyGo),
+  ])
+  return results.every(Boolean) && isOk
 }
 
 /** The clusters share one image. */
