@@ -59,11 +59,13 @@ export function checkFaults(inputs: Inputs, snapshot: ConfigSnapshot, { clock, h
   const { startedMs = nowMs } = own
 
   const speakers = listOtherSpeakers(members, config.nodeName)
-  const others = speakers.flatMap(({ nodeMeta }) => nodeMeta ?? [])
-  const monitors = Math.max(0, ...Object.values(heartbeats).map(({ responsive }) => responsive.length))
+  const others = speakers.flatMap(({ name, nodeMeta }) => (nodeMeta ? { ...nodeMeta, name } : []))
+  const [heard = []] = Object.values(heartbeats)
+    .map(({ responsive }) => responsive)
+    .sort((a, b) => b.length - a.length)
   const announced = layer2.table.entries.entries().flatMap(([ip, { role }]) => (role === "own" ? [ip] : []))
   const retries = new Map([...own.retries].filter(([, atMs]) => nowMs < atMs))
-  for (const scope of judgeUnanswered(config.nodeName, others, monitors, announced, snapshot))
+  for (const scope of judgeUnanswered(config.nodeName, others, heard, announced, snapshot))
     if (!retries.has(scope) && retries.size < maxFaults) retries.set(scope, nowMs + retryMs)
 
   const { isKubeProxyUp, isProxyAnswering } = health ?? {}

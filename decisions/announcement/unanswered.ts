@@ -29,21 +29,23 @@ export function listUnanswered(nodes: ReadonlyMap<Ip, string>, snapshot: ConfigS
 
 /**
  * Returns the scopes that this node gives up now.
- * @param monitors The number of speakers that could test this node.
+ * @param heard The speakers whose acks arrive, on the interface that has most.
  * @param announced Is read only if a monitor reports this node.
  */
 export function judgeUnanswered(
   self: string,
-  others: readonly Pick<NodeMeta, "faults" | "unanswered">[],
-  monitors: number,
+  others: readonly (Pick<NodeMeta, "faults" | "unanswered"> & { readonly name: string })[],
+  heard: readonly string[],
   announced: Iterable<Ip>,
   snapshot: ConfigSnapshot,
 ): ReadonlySet<number> {
   const tag = hashInterfaceName(self)
   const reports = others.filter(({ unanswered }) => unanswered?.some(({ node }) => node === tag))
+  // A monitor at the end of a lossy path is not heard, and must not outvote one that is.
+  const monitors = new Set([...heard, ...reports.map(({ name }) => name)]).size
   const isAgreed = (scopes: readonly number[]) =>
     reports.filter(({ unanswered }) => unanswered?.some(({ node, scope }) => node === tag && scopes.includes(scope)))
-      .length >= Math.min(2, Math.max(1, monitors))
+      .length >= Math.min(2, monitors)
 
   const given = new Set<number>()
   for (const ip of reports.length === 0 ? [] : announced) {

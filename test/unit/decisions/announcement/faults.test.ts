@@ -74,8 +74,16 @@ test("only the nodes whose replies were dropped count as tried", (t) => {
   const unanswered = listUnanswered(new Map([[address, "a"]]), snapshot) ?? []
   t.like(unanswered, [{ node: hashInterfaceName("a") }])
   const countGiven = (fault: NodeFault) => {
-    const faulty = { faults: [fault], unanswered }
-    return judgeUnanswered("a", [faulty, faulty, { faults: [] }], 2, [address], snapshot).size
+    const faulty = ["b", "c"].map((name) => ({ name, faults: [fault], unanswered }))
+    return judgeUnanswered("a", [...faulty, { name: "d" }], ["b", "c"], [address], snapshot).size
   }
   t.deepEqual([closed("layer2"), { ...closed("layer2"), cause: "unanswered" as const }].map(countGiven), [1, 0])
+})
+
+test("one monitor's report counts only if no other speaker is heard", (t) => {
+  const { snapshot } = view()
+  const address = ip("192.0.2.10")
+  const others = [{ name: "b", unanswered: listUnanswered(new Map([[address, "a"]]), snapshot) ?? [] }, { name: "c" }]
+  const countGiven = (heard: string[]) => judgeUnanswered("a", others, heard, [address], snapshot).size
+  t.deepEqual([["b", "c"], ["c"], ["b"], []].map(countGiven), [0, 0, 1, 1])
 })
