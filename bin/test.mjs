@@ -34,8 +34,12 @@ const twoFiles = "--concurrency=2"
 const lazyGo = { GOGC: "400" }
 
 const labTests = readdirSync("test/e2e").flatMap((name) => (name === "cluster" ? [] : [`test/e2e/${name}`]))
-/** It takes as long as the tests of the gate's cluster, and needs less CPU time than a second one. */
-const besideCluster = "test/e2e/scenarios/kube-apiserver.test.ts"
+/** A busy machine only slows these down, so they use the time in which a cluster's tests wait. */
+const besideCluster = [
+  "test/e2e/scenarios/kube-apiserver.test.ts",
+  "test/e2e/image/image.test.ts",
+  ...["release", "each-value", "chart", "lookups"].map((name) => `test/integration/deploy/${name}.test.ts`),
+]
 /** Only the nightly stages `labs` and `clusters` run these, which keeps the gate within 30 minutes. */
 const nightlyFiles = [
   // The gate runs the scenarios against kube-apiserver, and its labs use the embedded server.
@@ -225,7 +229,7 @@ async function runLabs() {
     .concat(listTestFiles("test/e2e/address-source"))
   // ava starts listed files in their order. The longest go first, so that none runs alone at the end.
   const all = new Set([...labTests, "test/integration/interop", "test/integration"].flatMap(listTestFiles))
-  const others = [...all.difference(new Set([alone, besideCluster, ...idle]))].filter(isDue)
+  const others = [...all.difference(new Set([alone, ...besideCluster, ...idle]))].filter(isDue)
   const results = await Promise.all([
     runAva([...others, threeFiles], lazyGo),
     runAva([...idle, "--concurrency=1"], lazyGo),
@@ -242,8 +246,10 @@ async function runClusters() {
     console.log,
     lazyGo,
   )
-  const files = [besideCluster, ...listTestFiles("test/e2e/cluster").filter(isDue)]
-  return isBuilt && runAva([...files, twoFiles], { ...lazyGo, TROUPE_TEST_IMAGE: image })
+  // The nightly has more clusters, of which only two may run at once.
+  const limit = env.TROUPE_TEST_NIGHTLY ? twoFiles : threeFiles
+  const files = [...listTestFiles("test/e2e/cluster").filter(isDue), ...besideCluster]
+  return isBuilt && runAva([...files, limit], { ...lazyGo, TROUPE_TEST_IMAGE: image })
 }
 
 async function runChanged() {

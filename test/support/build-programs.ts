@@ -3,8 +3,9 @@
 import fs from "node:fs"
 import { getProgramPath, kubernetesPrograms } from "../dev-cluster/programs/build.ts"
 import { frrK8sPrograms } from "./frr/frr-k8s/build.ts"
+import { memberlistPrograms } from "./gossip/build.ts"
 
-const builds = { "Kubernetes and Helm": kubernetesPrograms, "frr-k8s": frrK8sPrograms }
+const builds = { "Kubernetes and Helm": kubernetesPrograms, "frr-k8s": frrK8sPrograms, memberlist: memberlistPrograms }
 
 for (const [name, programs] of Object.entries(builds)) {
   const reason = programs.findMissingPrerequisite()

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process"
 import { networkInterfaces } from "node:os"
 import { areProgramsBuilt } from "../dev-cluster/programs/build.ts"
 import { frrK8sPrograms } from "./frr/frr-k8s/build.ts"
+import { memberlistPrograms } from "./gossip/build.ts"
 
 /**
  * Something that a test needs: the name or path of a program, a probe, or a list of these. A probe returns the reason to skip,
@@ -68,7 +69,7 @@ const built = (name: string, isBuilt: () => boolean): Prerequisite => {
 }
 export const kubernetesBuild = built("Kubernetes", areProgramsBuilt)
 export const frrK8sBuild = built("frr-k8s", frrK8sPrograms.isBuilt)
+export const memberlistBuild = built("memberlist", memberlistPrograms.isBuilt)
 export const helmProgram: Prerequisite = process.env["HELM"] || built("Helm", areProgramsBuilt)
 export const kubeApiServerProgram: Prerequisite = process.env["KUBEBUILDER_ASSETS"] ? [] : ["etcd", kubernetesBuild]
 export const kubectlProgram = process.env["KUBECTL"] || "kubectl"
-export const goProgram = process.env["GO"] || "go"

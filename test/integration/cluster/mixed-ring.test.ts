@@ -5,31 +5,21 @@ import { nodeMetaVersion } from "../../../cluster/node-meta.ts"
 import { deriveMetallbKey, deriveMetallbKeys } from "../../../protocols/memberlist/encryption.ts"
 import { encodeMessage } from "../../../protocols/memberlist/message.ts"
 import { hex } from "../../support/memberlist/vectors.ts"
-import {
-  buildMemberlist,
-  endAll,
-  type TroupePeer,
-  type Peer,
-  startTroupe,
-  startMemberlist,
-} from "../../support/gossip/processes.ts"
+import { endAll, type TroupePeer, type Peer, startTroupe, startMemberlist } from "../../support/gossip/processes.ts"
+import { memberlistPrograms } from "../../support/gossip/build.ts"
 import { until } from "../../support/until.ts"
-import { goProgram, ipv6Loopback, linux } from "../../support/prerequisites.ts"
+import { memberlistBuild, ipv6Loopback, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
-/** Tests mixed rings of Troupe and real memberlist nodes on loopback. Needs Go to build the memberlist program. */
-const live = requires(linux, goProgram).serial
+/** Tests mixed rings of Troupe and real memberlist nodes on loopback. */
+const live = requires(linux, memberlistBuild).serial
 
-let real = { binary: "", remove: () => {} }
-test.before((t) => {
-  t.timeout(300_000, "a first build compiles the library")
-  real = buildMemberlist()
+let program = ""
+test.before(async () => {
+  program = `${await memberlistPrograms.directory()}/memberlist`
 })
 test.afterEach.always(() => endAll())
-test.after.always(() => {
-  endAll()
-  real.remove()
-})
+test.after.always(() => endAll())
 
 const secret = "MDEyMzQ1Njc4OWFiY2RlZg"
 /** A short push/pull interval lets a test see many exchanges. */
@@ -47,7 +37,7 @@ async function ours(name: string, encrypted: boolean, thread = false): Promise<T
 }
 async function theirs(name: string, encrypted: boolean): Promise<Peer> {
   const flags = ["-push-pull", "3s", ...(encrypted ? ["-key", hex(deriveMetallbKey(Buffer.from(secret)))] : [])]
-  return startMemberlist(real.binary, name, nextAddress(), flags)
+  return startMemberlist(program, name, nextAddress(), flags)
 }
 
 async function agree(peers: readonly Peer[]): Promise<void> {
@@ -259,8 +249,8 @@ live("a mixed ring works with a label, and with compression only on Troupe's sid
   const config = { bindPort: 0, profile, secretKey: secret, label: "blue" }
   const us = await startTroupe({ name: "ours-a", bindAddress: nextAddress(), ...config })
   const them = [
-    await startMemberlist(real.binary, "real-a", nextAddress(), flags),
-    await startMemberlist(real.binary, "real-b", nextAddress(), flags),
+    await startMemberlist(program, "real-a", nextAddress(), flags),
+    await startMemberlist(program, "real-b", nextAddress(), flags),
   ] as const
   us.join(them[0])
   them[1].join(us)
@@ -278,8 +268,7 @@ live("a mixed ring works with a label, and with compression only on Troupe's sid
 live("a mixed ring works with the key that MetalLB derives from the Secret since v0.16", async (t) => {
   t.timeout(120_000)
   const [, key = new Uint8Array()] = deriveMetallbKeys(Buffer.from(secret))
-  const newer = (name: string) =>
-    startMemberlist(real.binary, name, nextAddress(), ["-push-pull", "3s", "-key", hex(key)])
+  const newer = (name: string) => startMemberlist(program, name, nextAddress(), ["-push-pull", "3s", "-key", hex(key)])
   const [oursA, oursB] = [await ours("ours-a", true), await ours("ours-b", true)]
   const [realA, realB] = [await newer("real-a"), await newer("real-b")]
   oursA.join(realA)
@@ -298,11 +287,11 @@ live("a mixed ring works with the key that MetalLB derives from the Secret since
   }
 })
 
-requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {
+requires(linux, memberlistBuild, ipv6Loopback).serial("IPv6", async (t) => {
   t.timeout(120_000)
   const us = await startTroupe({ name: "ours-a", bindAddress: "::1", bindPort: 0, profile, secretKey: secret })
   const flags = ["-push-pull", "3s", "-key", hex(deriveMetallbKey(Buffer.from(secret)))]
-  const them = await startMemberlist(real.binary, "real-a", "::1", flags)
+  const them = await startMemberlist(program, "real-a", "::1", flags)
   us.join(them)
   await agree([us, them])
   them.leave()
@@ -313,16 +302,19 @@ requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {
   t.deepEqual(warningsOf([them]), [])
 })
 
-requires(linux, goProgram, ipv6Loopback).serial("nodes of different IP families form one ring over TCP", async (t) => {
-  t.timeout(120_000)
-  const six = await startTroupe({ name: "ours-a", bindAddress: "::1", bindPort: 0, profile, secretKey: secret })
-  const four = await ours("ours-b", true)
-  const them = await theirs("real-a", true)
-  six.join(four)
-  four.join(them)
-  await agree([six, four, them])
-  t.pass()
-})
+requires(linux, memberlistBuild, ipv6Loopback).serial(
+  "nodes of different IP families form one ring over TCP",
+  async (t) => {
+    t.timeout(120_000)
+    const six = await startTroupe({ name: "ours-a", bindAddress: "::1", bindPort: 0, profile, secretKey: secret })
+    const four = await ours("ours-b", true)
+    const them = await theirs("real-a", true)
+    six.join(four)
+    four.join(them)
+    await agree([six, four, them])
+    t.pass()
+  },
+)
 
 live(
   "nodes with different keys reject each other and log the reason, and an unencrypted node is rejected too",

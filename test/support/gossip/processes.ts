@@ -1,7 +1,4 @@
-import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process"
-import { mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
-import path from "node:path"
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"
@@ -160,16 +157,4 @@ export async function startMemberlist(
     leave: () => child.stdin.write("leave\n"),
     ...ending(child),
   }
-}
-
-const go = process.env["GO"] ?? "go"
-
-/** Builds the memberlist program. `remove` deletes the binary. */
-export function buildMemberlist(): { readonly binary: string; remove(): void } {
-  const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-memberlist-"))
-  const binary = path.join(directory, "peer")
-  const source = fileURLToPath(new URL("./memberlist", import.meta.url))
-  const build = spawnSync(go, ["build", "-o", binary, "."], { cwd: source, encoding: "utf8" })
-  if (build.status !== 0) throw new Error(`go build: ${build.stderr}`)
-  return { binary, remove: () => rmSync(directory, { recursive: true, force: true }) }
 }
