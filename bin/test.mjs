@@ -223,16 +223,17 @@ async function runLabs() {
   // This file holds a CPU at real-time priority for ten seconds, which can stall another test for longer than BFD allows.
   const alone = "test/integration/io/priority.test.ts"
   const isOk = await runAva([alone])
-  // These mostly wait for timers, so they get a place of their own.
-  const idle = ["cluster", "actors/session", "actors/frr"]
-    .flatMap((name) => listTestFiles(`test/integration/${name}`))
-    .concat(listTestFiles("test/e2e/address-source"))
+  // These run one after another in a place of their own, because most only wait for timers. The page is among them, because
+  // Chromium aborts its requests when the tests of sessions change this machine's addresses.
+  const inTurn = ["e2e/page", "integration/cluster", "integration/actors/session", "integration/actors/frr"]
+    .flatMap((name) => listTestFiles(`test/${name}`))
+    .filter(isDue)
   // ava starts listed files in their order. The longest go first, so that none runs alone at the end.
   const all = new Set([...labTests, "test/integration/interop", "test/integration"].flatMap(listTestFiles))
-  const others = [...all.difference(new Set([alone, ...besideCluster, ...idle]))].filter(isDue)
+  const others = [...all.difference(new Set([alone, ...besideCluster, ...inTurn]))].filter(isDue)
   const results = await Promise.all([
     runAva([...others, threeFiles], lazyGo),
-    runAva([...idle, "--concurrency=1"], lazyGo),
+    runAva([...inTurn, "--concurrency=1"], lazyGo),
   ])
   return results.every(Boolean) && isOk
 }
