@@ -5,7 +5,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 images:
   - name: troupe.invalid/troupe
-    newTag: 0.2.0
+    newTag: 0.3.0
 resources:
   - namespace.yaml
   - crds/addresssources.yaml

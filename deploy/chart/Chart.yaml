@@ -4,6 +4,6 @@ name: troupe
 description: LoadBalancer Services for bare-metal Kubernetes, by ARP/NDP or BGP.
   Takes the place of MetalLB.
 type: application
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 kubeVersion: ">= 1.25.0-0"
