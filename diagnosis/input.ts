@@ -2,6 +2,7 @@ import type { SessionFaults } from "../config/cluster-api.ts"
 import type { HostBitsCidr } from "../config/host-bits.ts"
 import type { BgpMode } from "../config/modes.ts"
 import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
+import type { AllocationReason } from "../decisions/allocation/reasons.ts"
 import type { ServiceVerdict } from "../decisions/announcement/service.ts"
 import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/objects.ts"
 import type { Pool } from "../config/snapshot.ts"
@@ -177,10 +178,16 @@ export interface ClientConnection extends ClientTarget, Pick<ConnectionAttempt, 
   readonly wasCached?: boolean
 }
 
+/** Another Service, which has the requested address only because its own request is refused. */
+export interface Slip {
+  readonly service: ParsedService
+  readonly reason: AllocationReason
+}
+
 /** The addresses that the controller would allocate to a Service, or the reason why it would not process the Service. */
 export type AllocationState =
   /** The allocation decision that the controller would make for the Service now. */
-  | { readonly kind: "decided"; readonly verdict: AllocationVerdict }
+  | { readonly kind: "decided"; readonly verdict: AllocationVerdict; readonly slip?: Slip }
   | { readonly kind: "other-class"; readonly serviceClass: string }
   /** The pool configuration is invalid. Each error message names its object. */
   | { readonly kind: "no-valid-pools"; readonly errors: readonly string[] }

@@ -1,6 +1,6 @@
 import { quoteText } from "../common/plain-text.ts"
 import type { ParsedService } from "../config/objects.ts"
-import { describeRefusal } from "../decisions/allocation/reasons.ts"
+import { describeCause } from "../decisions/allocation/reasons.ts"
 import { getSharingConstraints, parseCurrentAddresses } from "../decisions/allocation/request.ts"
 import { checkSharing } from "../decisions/allocation/sharing.ts"
 import { formatList } from "./text.ts"
@@ -23,7 +23,7 @@ export function findSharingWarnings(service: ParsedService, services: Iterable<P
   const users = partners.filter((other) => parseCurrentAddresses(other)[0] === address).map(getSharingConstraints)
   const refusal = address && checkSharing(terms, address, users)
   const advice = refusal
-    ? `They cannot share it: ${describeRefusal(refusal)}`
+    ? `They cannot share it: ${describeCause(refusal)}`
     : "A key only allows sharing. To share, request the same address in both Services"
   return [
     `${partner.key} has ${key} too, but another address (${formatList(parseCurrentAddresses(partner))}). ${advice}`,

@@ -92,6 +92,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
     case "choice-taken":
     case "pool-renamed":
     case "claim-unmet":
+    case "sharers-awaited":
     case "additional-refused":
       return [{ level: "warn", message: describeAllocationReason(reason), fields: { op: "allocateIPs" } }]
     case "reserved-for-other":

@@ -124,8 +124,10 @@ export class HostSearch {
     const isOwn = (ip: Ip) => node.table.entries.has(ip) || this.#plan.nodes.includes(ip)
     for (const [pool, addresses] of Map.groupBy(new Set(answered), (ip) => this.#findPool(ip))) {
       if (pool === undefined) continue
-      const known = new Map(asked.entries().filter(([ip]) => isInPool(pool, ip)))
-      const ends = listEnds(pool.ranges).filter((ip) => selectLinks(node, ip, pool).length > 0)
+      // Even a host that answers for a whole pool may leave out the ends of the subnet.
+      const isTelling = (ip: Ip) => !isSubnetEnd(node, ip, pool)
+      const known = new Map(asked.entries().filter(([ip]) => isInPool(pool, ip) && isTelling(ip)))
+      const ends = listEnds(pool.ranges).filter((ip) => isTelling(ip) && selectLinks(node, ip, pool).length > 0)
       for (const mac of new Set(addresses.flatMap((ip) => [...(asked.get(ip)?.macs.keys() ?? [])]))) {
         if (isNode(mac)) continue
         const isRouter = routers.has(mac)
@@ -208,16 +210,29 @@ const knowsNodeMacs = ({ livenessConfig }: Node): boolean =>
   livenessConfig?.gossip === true &&
   livenessConfig.members.every(({ state, macs }) => state !== "alive" || macs.length > 0)
 
-/** Returns the links in the address's subnet or, for a routed pool, those that have any. Nobody has a subnet's first or last address. */
-function selectLinks({ answering }: Node, ip: Ip, { interfaces }: Interfaces): readonly NetworkInterface[] {
+function listLinks({ answering }: Node, ip: Ip, { interfaces }: Interfaces): readonly NetworkInterface[] {
   const isIpv4 = getIpFamily(ip) === "ipv4"
-  const links = [...answering.values()]
+  return [...answering.values()]
     .filter(({ link, arp, ndp }) => (isIpv4 ? arp : ndp) && includesInterface(interfaces, link.name))
     .map(({ link }) => link)
-  const findSubnet = (link: NetworkInterface) => getLinkPrefixes(link).find((prefix) => prefixContains(prefix, ip))
-  const near = links.filter(findSubnet)
-  const { first, last } = getPrefixBounds((near[0] && findSubnet(near[0])) ?? toEnclosingPrefix(ip, isIpv4 ? 24 : 64))
-  if (last - first > 1n && [first, last].includes(ipToNumber(ip))) return []
-  const others = links.filter((link) => interfaces !== "all" || getLinkPrefixes(link).length > 0)
+}
+
+const findSubnet = (link: NetworkInterface, ip: Ip) =>
+  getLinkPrefixes(link).find((prefix) => prefixContains(prefix, ip))
+
+/** Returns true for the first or last address of a subnet, which no ordinary host has. */
+function isSubnetEnd(node: Node, ip: Ip, on: Interfaces): boolean {
+  const [subnet] = listLinks(node, ip, on).flatMap((link) => findSubnet(link, ip) ?? [])
+  const { first, last } = getPrefixBounds(subnet ?? toEnclosingPrefix(ip, getIpFamily(ip) === "ipv4" ? 24 : 64))
+  return last - first > 1n && [first, last].includes(ipToNumber(ip))
+}
+
+/** Returns the links in the address's subnet or, for a routed pool, those that have any. */
+function selectLinks(node: Node, ip: Ip, on: Interfaces): readonly NetworkInterface[] {
+  const links = listLinks(node, ip, on)
+  const near = links.filter((link) => findSubnet(link, ip))
+  // The routers of an IPv6 subnet answer for its first address (RFC 4291 §2.6.1).
+  if (isSubnetEnd(node, ip, on) && (getIpFamily(ip) === "ipv4" || near.length === 0)) return []
+  const others = links.filter((link) => on.interfaces !== "all" || getLinkPrefixes(link).length > 0)
   return (near.length > 0 ? near : others).slice(0, maxLinks)
 }

@@ -2,7 +2,7 @@ import { lowerBound, memoize } from "../../common/collections.ts"
 import type { ConfigResources, ParsedService } from "../../config/objects.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "../../protocols/ip.ts"
-import { parsePrefix } from "../../protocols/prefix.ts"
+import { parsePrefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
 import { getSourceText } from "../../config/peer-sources.ts"
 
 /** What else uses an address. */
@@ -96,6 +96,11 @@ export function findConfiguredAddresses(resources: ConfigResources): AddressesIn
   // Find the network and broadcast addresses of the nodes' subnets.
   // Node objects have no netmasks, so guess from the pools' CIDRs.
   const nodeIps = nodes.flatMap(({ internalIPs }) => internalIPs)
+  // Each router has the first address of an IPv6 subnet (RFC 4291 §2.6.1), however small the pool is that contains it.
+  for (const ip of nodeIps.filter((one) => getIpFamily(one) === "ipv6")) {
+    const { address, text } = toEnclosingPrefix(ip, 64)
+    if (!uses.has(address)) addUse(uses, "host", [address], `the routers' anycast address in the node subnet ${text}`)
+  }
   const numbers = new Map(
     Map.groupBy(nodeIps, getIpFamily)
       .entries()

@@ -12,7 +12,7 @@ import { graceMs, noteWaitMs, type OwnClaim, restoreQuietMs } from "./claim.ts"
 import { checkPoolAccess } from "./compatibility.ts"
 import { checkRules } from "./may-have.ts"
 import { readNote } from "./note.ts"
-import type { AllocationHints, AllocationVerdict } from "./outcome.ts"
+import { type AllocationHints, type AllocationVerdict, awaitsSharers } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
 import {
   isOwnPool,
@@ -32,8 +32,9 @@ import {
 } from "./request.ts"
 import { isReservedFor, listReserved } from "./reserved.ts"
 import { RetentionTable } from "./retention-table.ts"
-import { isSlip } from "./slip.ts"
+import { filterSlips, pickRelated } from "./slip.ts"
 import { listBlockers, WaitGraph } from "./wait-graph.ts"
+import type { News } from "./wait-list.ts"
 import { followChoice, type Tentative } from "./tentative.ts"
 import { type Assignment, checkSharing, releasesAddress } from "./sharing.ts"
 
@@ -57,10 +58,12 @@ export class ClaimTable {
   readonly #origins = new Map<Ip, Set<Ip>>()
   /** When each Service was first seen with an address that is in no pool. */
   readonly #strandedAt = new Map<ServiceKey, number>()
+  /** When each Service that awaits its sharers' edits gives up. */
+  readonly #sharingEndMs = new Map<ServiceKey, number>()
   /** The volatile pools of the configuration before the current one. */
   #formerPools: readonly Pool[] = []
   readonly #waits = new WaitGraph()
-  #hasNews = false
+  #news: News | undefined
   #restoreEndMs = 0
   /** The Services that the running restore has created, and how long each waits for its end at most. */
   readonly #restored = new Map<ServiceKey, number>()
@@ -68,7 +71,7 @@ export class ClaimTable {
   constructor(retentionMs: number) {
     this.retention = new RetentionTable(retentionMs, (address, isNews) => {
       this.#changed.add(address)
-      this.#hasNews ||= isNews
+      if (isNews) this.#news = "all"
     })
   }
 
@@ -166,7 +169,12 @@ export class ClaimTable {
     this.retention.update(service, addresses, nowMs, isLate ? noted : [])
     if (before === "replacing" || reasons.some(({ kind }) => kind === "choice-taken")) this.retention.drop(key, nowMs)
 
-    const staysAnyway = addresses.length === 0 || listAdditional(service).some((ip) => ip === addresses[0])
+    if (!awaitsSharers(verdict)) this.#sharingEndMs.delete(key)
+    else this.#sharingEndMs.getOrInsert(key, nowMs + graceMs)
+
+    const staysAnyway =
+      addresses.every((ip) => getRequestedIps(service).includes(ip)) ||
+      listAdditional(service).some((ip) => ip === addresses[0])
     const blockers = reasons.flatMap((reason) =>
       !staysAnyway && (reason.kind === "claim-unmet" || reason.kind === "not-assigned")
         ? listBlockers(reason.refusal)
@@ -177,7 +185,15 @@ export class ClaimTable {
       (reason) => reason.kind === "assigned" || (reason.kind === "additional" && reason.isNew),
     )
     const isRedeemed = hasNew && addresses.some((ip) => isReservedFor(key, ip, pools))
-    if (this.#waits.set(key, blockers) || isRedeemed) this.#hasNews = true
+    const hasFewerBlockers = this.#waits.set(key, blockers)
+    // A Service that still waits may now close a circle.
+    if (hasFewerBlockers && blockers.length > 0) this.#news = "all"
+    else if (hasFewerBlockers || isRedeemed) this.#news ??= "unblocked"
+  }
+
+  /** Returns until when the Service keeps addresses that it can no longer share. Undefined if it has none. */
+  getSharingEnd(key: ServiceKey): number | undefined {
+    return this.#sharingEndMs.get(key)
   }
 
   /** Records that a Service is gone. Returns true if that frees an address that it held without having it assigned. */
@@ -187,17 +203,18 @@ export class ClaimTable {
     if (shown.length > 0) this.retention.update(service, shown, nowMs)
     this.retention.release(key, nowMs)
     this.#strandedAt.delete(key)
+    this.#sharingEndMs.delete(key)
     this.#restored.delete(key)
     this.#waits.set(key, [])
     this.#tentative.delete(key)
     return this.unhold(key)
   }
 
-  /** Returns true once after a claim has begun or ended in a way that may help a waiting Service. */
-  takeNews(): boolean {
-    const hasNews = this.#hasNews
-    this.#hasNews = false
-    return hasNews
+  /** After a claim or a wait has begun or ended, returns once which of the waiting Services that may help. */
+  takeNews(): News | undefined {
+    const news = this.#news
+    this.#news = undefined
+    return news
   }
 
   setPools(pools: Pools): void {
@@ -224,9 +241,9 @@ export class ClaimTable {
     const isOwnVolatile = (pool: Pool) => isVolatilePool(pool) && isOwnPool(service, pool)
     if ([...pools.values(), ...this.#formerPools].some(isOwnVolatile) || needsRenumbering(service, pools)) return false
     if (requestsMove(service))
-      return (
-        isSlip(service, parseCurrentAddresses(service), pools) &&
-        !getRequestedIps(service).some((ip) => findPool(pools, [ip]))
+      return filterSlips(service, parseCurrentAddresses(service), pools).some(
+        (own) =>
+          outside.includes(own) && !pickRelated(getRequestedIps(service), own).some((ip) => findPool(pools, [ip])),
       )
 
     // The undo of a slip in a pool takes the range that the Service has moved to, and needs no grace.
@@ -265,8 +282,10 @@ export class ClaimTable {
 
     const takenChoice = this.#tentative.has(key) ? previous.find((ip) => knownUses.get(ip)?.isWithheld) : undefined
     const leaving = wanted.flatMap((ip) => this.#holders.get(ip) ?? []).map((terms) => terms.key)
+    const isSharing = service.ingress.length > 0 && getSharingConstraints(service).sharing !== ""
     return omitUndefined({
       takenChoice,
+      mayAwaitSharers: (isSharing && nowMs < (this.#sharingEndMs.get(key) ?? Infinity)) || undefined,
       waiters: this.#waits.findWaiters(key),
       leaving: leaving.length > 0 ? leaving : undefined,
       isUnshared: parseCurrentAddresses(service).some((ip) => this.#lacksOwner(ip, key)) || undefined,

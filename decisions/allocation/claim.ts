@@ -4,8 +4,8 @@ import type { Ip } from "../../protocols/ip.ts"
 /*
  * A Service can have a claim on an address that it does not use. Strongest first:
  *
+ * - awaited:   the Service had the address in a backup, and has not got it back yet. No claim takes what a Service has.
  * - reserved:  the pool's annotation names the Service.
- * - awaited:   the Service had the address in a backup, and has not got it back yet.
  * - displaced: the Service lost the address with its range.
  * - retained:  the Service has left the address in any other way.
  * - noted:     a restored Service says that it had the address. Its owner can write that, so it counts against nobody.
@@ -13,7 +13,7 @@ import type { Ip } from "../../protocols/ip.ts"
  * The first three bind: no Service with a weaker claim gets the address, whatever it requests. A retained address is only
  * avoided (`address-candidate.ts`). `strength.ts` says when a claim counts for less.
  */
-const kinds = ["reserved", "awaited", "displaced", "retained", "noted"] as const
+const kinds = ["awaited", "reserved", "displaced", "retained", "noted"] as const
 
 export type ClaimKind = (typeof kinds)[number]
 
@@ -33,7 +33,7 @@ export interface OwnClaim {
 /** How long an awaited or displaced Service has a binding claim, and a late pool brings a noted address back. */
 export const claimMs = 3_600_000
 
-/** How long a Service keeps an address that is in no pool. MetalLB's tests wait 30 s for the move. */
+/** How long a Service keeps an address that is in no pool, or that it can no longer share. MetalLB's tests wait 30 s for the move. */
 export const graceMs = 20_000
 
 /** How long after its creation a restored Service without a record waits at most. */

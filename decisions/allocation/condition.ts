@@ -10,6 +10,7 @@ import { getOtherFamily } from "./families.ts"
 import {
   type AllocationReason,
   describeAllocationReason,
+  describeCause,
   describeRefusal,
   describeUse,
   ipFamilyNames,
@@ -149,6 +150,8 @@ function buildUnassigned(
       refusal.kind === "none-available" ? describeSkippedPools(service, pools, reasons) : describeWithHolder(refusal)
     return { status: "False", reason: refusalReason[refusal.kind], message: [message, ...keeps].join("; ") }
   }
+  if (last?.kind === "sharers-awaited")
+    return { status: "False", reason: refusalReason[last.refusal.kind], message: describeAllocationReason(last) }
   if (last?.kind === "request-invalid")
     return { status: "False", reason: refusalReason[last.error.kind], message: problem }
   if (last?.kind === "no-pools" || last?.kind === "no-cluster-ips" || last?.kind === "dual-stack-needs-two-cluster-ips")
@@ -189,7 +192,7 @@ const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
 }
 
 function describeWithHolder(refusal: AllocationRefusal): string {
-  const text = describeRefusal(refusal)
+  const text = describeCause(refusal)
   return refusal.kind === "port-in-use" ? `${text} by ${refusal.holder}` : text
 }
 

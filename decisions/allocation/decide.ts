@@ -5,7 +5,14 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { chooseAdditional } from "./additional.ts"
 import { type AllocationTable, buildAssignRequests } from "./allocation-table.ts"
-import { getOtherFamily, getStackFamily, listFamilyOptions, pickFirstPerFamily, prefersDualStack } from "./families.ts"
+import {
+  getOtherFamily,
+  getStackFamily,
+  hasSameAddresses,
+  listFamilyOptions,
+  pickFirstPerFamily,
+  prefersDualStack,
+} from "./families.ts"
 import { addFreeAddresses } from "./free-address.ts"
 import { type AllocationSteps, mayHave } from "./may-have.ts"
 import {
@@ -17,9 +24,9 @@ import {
   getStatusAddresses,
 } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
-import type { AllocationReason, StackFamily } from "./reasons.ts"
+import type { AllocationReason, AllocationRefusal, StackFamily } from "./reasons.ts"
 import { addRenumbering, resolveRequest } from "./renumber.ts"
-import { canAddFamily, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
+import { canAddFamily, getSharingConstraints, parseCurrentAddresses, requestsMove } from "./request.ts"
 import { findFormer, findSlipAddresses, grantFirstWish } from "./wishes.ts"
 
 type Pools = ReadonlyMap<string, Pool>
@@ -56,6 +63,14 @@ export function* reconcileAllocation(
     return buildVerdict(context, { state: "waiting", ingress: present })
   } else if (!family.ok) context.reasons.push({ kind: "not-assigned", refusal: family.error })
 
+  const conflict = unservable || !family.ok ? undefined : yield* findMendableConflict(context)
+  if (conflict !== undefined) {
+    context.reasons.push({ kind: "sharers-awaited", refusal: conflict })
+    // The pools must forget the former terms, or these would refuse the others' edits. The status still holds the addresses.
+    yield { kind: "release", key: service.key }
+    return buildVerdict(context, { state: "waiting", ingress: present })
+  }
+
   const main = unservable || !family.ok ? noAddresses : yield* chooseMain(context, family.value)
   const ingress = [...main.addresses, ...(yield* chooseAdditional(context, main.addresses))]
   if (ingress.length === 0) yield { kind: "release", key: service.key }
@@ -77,6 +92,19 @@ function checkPreconditions(service: ParsedService, pools: Pools): AllocationRea
   return undefined
 }
 
+/** Returns why the Service cannot keep its addresses, if the only cause is that their other Services lack its latest edit. */
+function* findMendableConflict(context: DecisionContext): AllocationSteps<AllocationRefusal | undefined> {
+  const { service, hints } = context
+  if (!hints.mayAwaitSharers || requestsMove(service)) return undefined
+  let conflict: AllocationRefusal | undefined
+  for (const address of parseCurrentAddresses(service)) {
+    const refusal = yield* mayHave(context, [address], "held")
+    if (refusal !== undefined && !(refusal.kind === "sharing-conflict" && refusal.isMendable)) return undefined
+    conflict ??= refusal
+  }
+  return conflict
+}
+
 interface MainAddresses {
   readonly addresses: readonly Ip[]
   /** False if the Service only keeps them until its request can be met. */
@@ -88,7 +116,7 @@ const noAddresses: MainAddresses = { addresses: [], isMet: false }
 const joinPools = (pools: Pools, addresses: readonly Ip[]): string =>
   [...new Set(addresses.map((ip) => findPool(pools, [ip])?.name))].join()
 
-/** `standIns` are additional addresses that take the place of the main ones in the status. */
+/** `standIns` take the place of the main addresses in the status: additional ones, or the one that a slip leaves. */
 function* chooseMain(
   context: DecisionContext,
   family: StackFamily,
@@ -106,7 +134,10 @@ function* chooseMain(
       isInvalid ? { kind: "request-invalid", error: request.error } : { kind: "not-assigned", refusal: choice.error },
     )
     const addresses = yield* findSlipAddresses(context, wishes, choice.error)
-    const others = addresses.length > 0 || standIns ? [] : yield* findStandIns(context, family)
+    const isPart = !hasSameAddresses(addresses, held) && options.some(({ length }) => length === addresses.length)
+    const isShown = addresses.every((ip) => parseCurrentAddresses(service).includes(ip))
+    const part = isPart && isShown ? addresses : []
+    const others = standIns ? [] : addresses.length > 0 ? part : yield* findStandIns(context, family)
     if (others.length === 0) return { addresses, isMet: false }
     // The next decision will take these for the main addresses, and must come to the same result.
     reasons.pop()

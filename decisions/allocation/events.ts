@@ -61,7 +61,10 @@ function toMetalLBEvent({ key, clusterIPs }: ParsedService, reason: AllocationRe
   if (reason.kind === "request-invalid")
     return warning("LoadBalancerFailed", `invalid requested loadbalancer IPs: ${text()}`)
   if (reason.kind === "not-assigned")
-    return warning("AllocationFailed", `Failed to allocate IP for ${quoteGoString(key)}: ${text()}`)
+    return warning(
+      "AllocationFailed",
+      `Failed to allocate IP for ${quoteGoString(key)}: ${describeRefusal(reason.refusal)}`,
+    )
   if (reason.kind === "family-not-added") return normal("AdditionalAssignFailed", text())
   if (reason.kind === "additional" && reason.isNew)
     return normal("IPAllocated", `Assigned additional IP ${quoteGoString(reason.address)}`)

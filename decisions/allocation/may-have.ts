@@ -17,7 +17,7 @@ import {
   isPoolRequestMet,
   parseCurrentAddresses,
 } from "./request.ts"
-import { isReservedFor } from "./reserved.ts"
+import { isBesideReserved, isReservedFor } from "./reserved.ts"
 import { joinRefusals } from "./wait-graph.ts"
 
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
@@ -67,7 +67,8 @@ export function checkRules(facts: Facts, addresses: readonly Ip[], wish: WishKin
         return { kind: "request-pool", addresses, pool: getRequestedPool(service) }
       // A weak claim gives only what the Service could get without it.
       const isWeak = (wish === "retained" || wish === "noted") && !isHeld(service, address)
-      if (isWeak && !isEligible(pool, service) && !(wish === "noted" && isOffered(pool, service)))
+      const isOpen = isEligible(pool, service) || isBesideReserved(service, address, pools)
+      if (isWeak && !isOpen && !(wish === "noted" && isOffered(pool, service)))
         return { kind: "address-barred", text: `${address} is in no pool that the Service can use` }
       if (isHeld(service, address)) continue
 

@@ -28,7 +28,9 @@ export function listOpenClaims(
       const recorded = (retention.byAddress.get(address) ?? []).filter(
         (claim) => claim.kind !== "awaited" || !shown.get(claim.service)?.length,
       )
-      const claim = findStrongest<Claim>(service === undefined ? recorded : [{ kind: "reserved", service }])
+      const claim = findStrongest<Claim>(
+        service === undefined ? recorded : [{ kind: "reserved", service }, ...recorded],
+      )
       return claim ? { address, pool: pool.name, kind: claim.kind, service: claim.service } : []
     })
     .sort((a, b) => Number(ipToNumber(a.address) - ipToNumber(b.address)))

@@ -55,6 +55,8 @@ export interface AllocationHints {
   readonly waiters?: ReadonlySet<ServiceKey>
   /** The Services that have given up an address that this one has a claim on, but still show it. */
   readonly leaving?: readonly ServiceKey[]
+  /** Set while the Service may keep addresses that it can no longer share. */
+  readonly mayAwaitSharers?: true
   /** Set if the Service has an address that is reserved for another, which the records show does not share it. */
   readonly isUnshared?: true
   /** Set if the Service's addresses are to be noted in its annotation (`note.ts`). */
@@ -131,10 +133,15 @@ const transientRefusals: readonly string[] = [
   "restore-running",
 ]
 
-const isTransient = (reason: AllocationReason): boolean =>
+export const isTransient = (reason: AllocationReason): boolean =>
   reason.kind === "not-assigned"
     ? transientRefusals.includes(reason.refusal.kind)
-    : ["claim-unmet", "reserved-for-other", "additional-refused", "family-not-added"].includes(reason.kind)
+    : ["claim-unmet", "sharers-awaited", "reserved-for-other", "additional-refused", "family-not-added"].includes(
+        reason.kind,
+      )
+
+export const awaitsSharers = ({ reasons }: AllocationVerdict): boolean =>
+  reasons.some(({ kind }) => kind === "sharers-awaited")
 
 function chooseNote({ service, hints }: DecisionContext, { state, ingress }: AllocationResult): string | undefined {
   if (state === "not-wanted") return undefined

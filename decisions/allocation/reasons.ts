@@ -8,7 +8,7 @@ import { type IpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
 import type { AddressUse } from "./addresses-in-use.ts"
-import { type Claim, describeClaim } from "./claim.ts"
+import { type Claim, describeClaim, graceMs } from "./claim.ts"
 import { noteAnnotation } from "./note.ts"
 
 /** The reason why an address was not assigned. */
@@ -32,6 +32,8 @@ export type AllocationRefusal =
        * `pods`: their traffic policies or selectors differ.
        */
       readonly cause: "key" | "pods"
+      /** Set if all have a sharing key and ports of their own, so that the same key, policy and selector would end the conflict. */
+      readonly isMendable?: true
       /** The Services that have to leave for the wish to be met. Empty if it would be refused even then. */
       readonly blockers?: readonly ServiceKey[]
     }
@@ -107,6 +109,8 @@ export type AllocationReason =
   | { readonly kind: "family-changed"; readonly current: readonly string[]; readonly wanted: StackFamily }
   | { readonly kind: "kept"; readonly addresses: readonly Ip[]; readonly pool: string }
   | { readonly kind: "not-kept"; readonly addresses: readonly Ip[]; readonly refusal: AllocationRefusal }
+  /** The Service can no longer share its addresses, but keeps them for a moment, in which the others may get the same edit. */
+  | { readonly kind: "sharers-awaited"; readonly refusal: AllocationRefusal }
   | { readonly kind: "other-pool-requested"; readonly pool: string; readonly current: string }
   | { readonly kind: "other-addresses-requested"; readonly addresses: readonly Ip[]; readonly current: readonly Ip[] }
   | { readonly kind: "request-invalid"; readonly error: AddressRequestError }
@@ -228,6 +232,12 @@ export function describeRefusal(refusal: AllocationRefusal): string {
   }
 }
 
+/** Like `describeRefusal`, but begins with the plain cause where MetalLB's message misleads. Events keep that message. */
+export function describeCause(refusal: AllocationRefusal): string {
+  if (refusal.kind !== "sharing-conflict" || refusal.cause === "pods") return describeRefusal(refusal)
+  return `the address is in use by Service ${listFirst(refusal.others, ", ")}, and only Services with the same sharing key can share one`
+}
+
 /** Returns the advice for a request that lists more addresses than a Service can have as its main ones. */
 export function adviseOnList(refusal: AllocationRefusal): string | undefined {
   const isList =
@@ -289,7 +299,9 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "kept":
       return `keeps ${reason.addresses.join(", ")} (pool ${reason.pool})`
     case "not-kept":
-      return `cannot keep ${reason.addresses.join(", ")}: ${describeRefusal(reason.refusal)}`
+      return `cannot keep ${reason.addresses.join(", ")}: ${describeCause(reason.refusal)}`
+    case "sharers-awaited":
+      return `${describeCause(reason.refusal)}. The Service keeps the address for ${graceMs / 1_000} s, in case the others get the same edit`
     case "other-pool-requested":
       return `the Service requests pool ${quoteName(reason.pool)}, but has an address from pool ${reason.current}`
     case "other-addresses-requested":
@@ -327,7 +339,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeRefusal(reason.refusal)}`
     case "not-assigned":
-      return describeRefusal(reason.refusal)
+      return describeCause(reason.refusal)
     default:
       return reason satisfies never
   }

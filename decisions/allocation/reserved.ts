@@ -31,3 +31,12 @@ export function describeOverruled(service: ParsedService, address: Ip, pools: Po
   const hasFamily = service.clusterIPs.some((ip) => ip.includes(":") === (getIpFamily(address) === "ipv6"))
   return hasFamily ? undefined : "the Service lacks that IP family"
 }
+
+/** Returns true if the address's pool gives the Service a reserved one of the other family, and so offers it this family too. */
+export const isBesideReserved = (service: ParsedService, address: Ip, pools: Pools): boolean =>
+  listReserved(service.key, pools).some(
+    (reserved) =>
+      getIpFamily(reserved) !== getIpFamily(address) &&
+      findPool(pools, [reserved]) === findPool(pools, [address]) &&
+      describeOverruled(service, reserved, pools) === undefined,
+  )

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { listAdditional } from "../../config/additional-ips.ts"
 import { maxRecordBytes } from "../../config/address-records.ts"
 import { countClaimBytes, type StoredClaim, type StoredClaims } from "../../config/stored-claims.ts"
 import { getNamespace, type ParsedService, type ServiceKey } from "../../config/objects.ts"
@@ -9,10 +8,9 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressRetention } from "./address-candidate.ts"
 import { claimMs, isBinding, type OwnClaim } from "./claim.ts"
-import { findPool } from "./pool-index.ts"
-import { isVolatile } from "./renumber.ts"
-import { digestRequest, getRequestedIps, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
-import { ageClaim, getStrength, hasDeadline, markRequest } from "./strength.ts"
+import { describeMove, displace, isOver, listRetained } from "./move.ts"
+import { digestRequest, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
+import { ageClaim, getStrength, hasDeadline } from "./strength.ts"
 import { TenureLog } from "./tenure-log.ts"
 
 /** Beyond this number, a Service's oldest retained claims end. */
@@ -104,60 +102,24 @@ export class RetentionTable {
   /** Records the addresses that a Service `has` now. `noted` are those that only its note says it had, and that no pool offers it yet. */
   update(service: ParsedService, has: readonly Ip[], nowMs: number, noted: readonly Ip[] = []): void {
     const { key } = service
-    const pools = this.#pools
     const before = this.#claims.get(key) ?? []
     const had = this.listHeld(key).length > 0 ? this.listHeld(key) : parseCurrentAddresses(service)
     if (this.retentionMs > 0) this.history.update(key, had, has, nowMs)
     if (getSharingConstraints(service).sharing === "")
       for (const address of has) if (!had.includes(address)) this.#forget(address, service, nowMs)
 
-    const listed = listAdditional(service)
-    const isFollowing = has.some((ip) => isVolatile(ip, pools))
-    const isSettled = isFollowing || (has.length > 0 && getRequestedIps(service).length > 0)
-    const isOutside = (ip: Ip) => !findPool(pools, [ip])
-    // A Service that is displaced again still wants its first addresses back.
-    const first = before.find((claim) => getStrength(claim, service, pools) === "displaced")
-    const left = had.filter((ip) => !has.includes(ip) && !first?.addresses.includes(ip))
-    const request = digestRequest(service)
-    const origin = before.find(({ addresses }) => addresses.some((ip) => left.includes(ip)))
-    const isDisplaced =
-      service.type === "LoadBalancer" &&
-      // With a new request, it has not waited for the range to return.
-      (origin?.request ?? request) === request &&
-      left.some((ip) => !listed.includes(ip) && isOutside(ip)) &&
-      (first?.addresses ?? []).every((ip) => listed.includes(ip))
-    // An additional address is missed even if the main ones are settled, and if a restore has yet to create its pool.
-    const awaited =
-      has.length > 0 ? before.flatMap(({ cause, addresses }) => (cause === "awaited" ? addresses : [])) : []
-    const missed = [
-      ...[...(first?.addresses ?? []), ...(isDisplaced ? left : [])].filter((ip) => !isSettled || listed.includes(ip)),
-      ...[...left, ...awaited].filter((ip) => listed.includes(ip) && isOutside(ip)),
-    ]
-
-    const digest = isSettled || awaited.length > 0 ? request : origin?.request
-    const displaced = omitUndefined<StoredClaim>({
-      cause: "displaced",
-      addresses: missed,
-      sinceMs: first?.sinceMs ?? nowMs,
-      request: first && !isSettled ? first.request : digest && markRequest(digest, service),
-    })
-    const isOver = ({ cause, isAwaited }: StoredClaim) =>
-      cause === "awaited" || isAwaited ? has.length > 0 : cause === "displaced" && (isSettled || missed.length > 0)
+    const move = describeMove(service, before, had, has, this.#pools)
+    const displaced = displace(move, nowMs)
+    const carryOver = (claim: StoredClaim) =>
+      isOver(claim, move, displaced) ? this.#retain(key, claim.addresses, claim.sinceMs) : claim
     this.#set(
       key,
       [
-        { cause: "held", addresses: has, sinceMs: 0, request },
+        { cause: "held", addresses: has, sinceMs: 0, request: digestRequest(service) },
         displaced,
-        // The former prefixes of a pool that follows its source never come back.
-        this.#retain(
-          key,
-          left.filter((ip) => !(isFollowing && isOutside(ip))),
-          nowMs,
-        ),
-        { cause: "noted", addresses: isSettled || has.length === 0 ? [] : noted, sinceMs: nowMs },
-        ...before.flatMap((claim) =>
-          claim.cause === "held" ? [] : isOver(claim) ? this.#retain(key, claim.addresses, claim.sinceMs) : claim,
-        ),
+        this.#retain(key, listRetained(move), nowMs),
+        { cause: "noted", addresses: move.isSettled || has.length === 0 ? [] : noted, sinceMs: nowMs },
+        ...before.filter(({ cause }) => cause !== "held").map(carryOver),
       ],
       nowMs,
     )

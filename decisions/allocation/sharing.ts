@@ -22,8 +22,18 @@ export function checkSharing(
   const hasOtherKey = others.some(({ sharing }) => sharing === "" || sharing !== terms.sharing)
   if (hasOtherKey || others.some(({ backend }) => backend !== terms.backend)) {
     const keys = others.map(({ key }) => key).sort()
-    return { kind: "sharing-conflict", service: terms.key, others: keys, cause: hasOtherKey ? "key" : "pods" }
+    const cause = hasOtherKey ? "key" : "pods"
+    const isMendable = [terms, ...others].every(({ sharing }) => sharing !== "") && !checkPorts(terms, address, others)
+    return { kind: "sharing-conflict", service: terms.key, others: keys, cause, ...(isMendable && { isMendable }) }
   }
+  return checkPorts(terms, address, others)
+}
+
+function checkPorts(
+  terms: SharingConstraints,
+  address: Ip,
+  others: readonly SharingConstraints[],
+): AllocationRefusal | undefined {
   for (const other of others) {
     const [port] = getPortSet(terms).intersection(getPortSet(other))
     if (port !== undefined) return { kind: "port-in-use", address, port, holder: other.key }

@@ -29,6 +29,11 @@ export class WaitGraph {
     return before.some((blocker) => !blockers.includes(blocker))
   }
 
+  /** Lists the Services that wait directly for one of `blockers`, or for any. */
+  listWaiting(blockers?: readonly ServiceKey[]): readonly ServiceKey[] {
+    return blockers?.flatMap((key) => [...(this.#waiters.get(key) ?? [])]) ?? [...this.#blockers.keys()]
+  }
+
   /** Returns the Services that wait for this one, also by way of others, and for nobody outside that group. */
   findWaiters(key: ServiceKey): ReadonlySet<ServiceKey> | undefined {
     if (!this.#waiters.has(key)) return undefined

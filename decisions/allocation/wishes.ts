@@ -1,9 +1,9 @@
 import { err, ok } from "../../common/result.ts"
-import { listAdditional } from "../../config/additional-ips.ts"
+import { listAdditional, withMainOnly } from "../../config/additional-ips.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { isBinding, type OwnClaim } from "./claim.ts"
 import { checkPoolAccess } from "./compatibility.ts"
-import { type FamilyOptions, hasSameAddresses, pickFirstPerFamily } from "./families.ts"
+import { type FamilyOptions, getOtherFamily, hasSameAddresses, pickFirstPerFamily } from "./families.ts"
 import { addFreeAddresses, type Choice, findFreeAddresses } from "./free-address.ts"
 import { type AllocationSteps, isInRequestedPool, mayHave, type WishKind } from "./may-have.ts"
 import type { DecisionContext } from "./outcome.ts"
@@ -19,7 +19,7 @@ import {
   requestsMove,
 } from "./request.ts"
 import { listReserved } from "./reserved.ts"
-import { isSlip } from "./slip.ts"
+import { filterSlips } from "./slip.ts"
 import { listBlockers } from "./wait-graph.ts"
 
 /*
@@ -88,19 +88,32 @@ export function* grantFirstWish(context: DecisionContext, wishes: Wishes): Alloc
 /** Returns what a Service keeps although no wish is met: what it has, or had before a restore, if its request looks like a slip. */
 export function* findSlipAddresses(
   context: DecisionContext,
-  { options, held }: Wishes,
+  wishes: Wishes,
   refusal: AllocationRefusal,
 ): AllocationSteps<readonly Ip[]> {
   const { service, pools, hints } = context
+  const { options, requested } = wishes
+  const held = wishes.held.length > 0 ? wishes.held : yield* findHeldPart(context, options)
   if (held.some((address) => address === hints.takenChoice)) return []
   // A Service that lists its address as an additional one is being renumbered, and hides nothing.
   if (held.some((address) => listAdditional(service).includes(address))) return held
-  if (held.length > 0) return isSlip(service, held, pools) && !isSwap(context, refusal) ? held : []
+  if (held.length > 0)
+    return filterSlips(service, held, pools).filter((ip) => requested.includes(ip) || !isSwap(context, refusal))
   if (!requestsMove(service) && parseRequestedAddresses(service).ok) return []
   const claim = listClaims(context, options).find(({ kind }) => kind === "awaited" || kind === "displaced")
-  return claim && isSlip(service, claim.addresses, pools) && !(yield* mayHave(context, claim.addresses, "held"))
-    ? claim.addresses
-    : []
+  const former = filterSlips(service, claim?.addresses ?? [], pools)
+  return former.length > 0 && !(yield* mayHave(context, former, "held")) ? former : []
+}
+
+/** Returns the main address that a Service with a request may keep, although it lacks or loses that of the other family. */
+function* findHeldPart(context: DecisionContext, [families = []]: FamilyOptions): AllocationSteps<readonly Ip[]> {
+  const { service } = context
+  const request = parseRequestedAddresses(service)
+  if (request.ok && request.value.length === 0 && getRequestedPool(service) === "") return []
+  const usable: Ip[] = []
+  for (const address of parseCurrentAddresses(withMainOnly(service)))
+    if (families.includes(getIpFamily(address)) && !(yield* mayHave(context, [address], "held"))) usable.push(address)
+  return usable
 }
 
 /** Returns the held addresses if they are still wanted. */
@@ -152,12 +165,15 @@ function* grantClaim(
 ): AllocationSteps<Choice | undefined> {
   const { service, pools } = context
   const [families = []] = options
-  const missing = kept.length === 0 ? findAwaitedAddress(context, claim) : undefined
-  if (missing !== undefined) return err({ kind: "pool-awaited", address: missing, isNoted: claim.kind === "noted" })
-
   const isReserved = claim.kind === "reserved"
-  const settled = kept.filter((address) => listReserved(service.key, pools).includes(address))
   const isPartial = isReserved && kept.length === 0 && claim.addresses.length < families.length
+  const lacking = claim.addresses.map(getOtherFamily)
+  for (const one of kept.length > 0 ? [] : isPartial ? listClaims(context, [lacking]) : [claim]) {
+    const missing = findAwaitedAddress(context, one)
+    if (missing !== undefined) return err({ kind: "pool-awaited", address: missing, isNoted: one.kind === "noted" })
+  }
+
+  const settled = kept.filter((address) => listReserved(service.key, pools).includes(address))
   const others = isPartial ? yield* findFormer(context, options) : kept
   // The speakers elect a node by the first address, so the order must stay.
   const order = [...kept.map(getIpFamily), ...(isReserved ? families : claim.addresses.map(getIpFamily))]
@@ -213,10 +229,10 @@ export function* findFormer(context: DecisionContext, [families = []]: FamilyOpt
   for (const previous of listPrevious(context)) {
     const family = getIpFamily(previous)
     if (!families.includes(family) || usable.map(getIpFamily).includes(family)) continue
-    const isNoted = hints.claims?.some(({ kind, addresses }) => kind === "noted" && addresses.includes(previous))
-    const wish: WishKind = isNoted ? "noted" : "retained"
+    const { kind } = hints.claims?.find(({ addresses }) => addresses.includes(previous)) ?? {}
     const successors = listSuccessors(service, previous, pools)
     for (const address of successors.length > 0 ? successors : [previous]) {
+      const wish: WishKind = kind === "noted" || (kind === "awaited" && address === previous) ? kind : "retained"
       const cause = yield* mayHave(context, [address], wish)
       if (cause === undefined) usable.push(address)
       // For an address that is still in the status, the reason has been given.

@@ -25,7 +25,7 @@ import { findStatusConflict } from "../flapping.ts"
 import { findMisplacedResource } from "../misplaced.ts"
 import { formatPoolEdit } from "../pool-edit.ts"
 import { buildFailedCheck, buildPassedCheck, suggestConfigCheck, suggestCreation } from "../checks.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { DiagnosisInput, Slip } from "../input.ts"
 import { listServiceAddresses, formatList, deduplicate, inflect } from "../text.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import { checkRequest } from "./metallb/requests.ts"
@@ -77,7 +77,8 @@ function checkRefusedRequest(input: DiagnosisInput): readonly ServiceCheck[] {
   const explanation = explainRefusal(input, refusal.kind === "not-assigned" ? refusal.refusal : refusal.error)
   const measured = describeAllocationReason(refusal)
   const effect = `${service.key} does not get what it requests`
-  return [buildFailedCheck({}, { ...explanation, effect, measured, reason: measured, isPartial: true })]
+  const reason = allocation.slip ? explanation.reason : measured
+  return [buildFailedCheck({}, { ...explanation, effect, measured, reason, isPartial: true })]
 }
 
 /** A Service keeps an address that it got before Troupe knew it as a router's. */
@@ -246,6 +247,7 @@ function explainReason(
     case "family-changed":
     case "kept":
     case "not-kept":
+    case "sharers-awaited":
     case "other-pool-requested":
     case "other-addresses-requested":
     case "pool-skipped":
@@ -272,9 +274,23 @@ const explainInvalidRequest = ({ service }: DiagnosisInput, advice = "Correct th
   fix: [{ text: advice, run: shell`kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
+function explainSlip({ service: { key }, reason }: Slip): CauseExplanation {
+  return {
+    cause: "address-taken",
+    reason: `${key} keeps the requested address, because its own request is refused: ${describeAllocationReason(reason)}`,
+    fix: [
+      {
+        text: `Correct the request of ${key}, or change its type to ClusterIP. For the details, run`,
+        run: shell`troupe diagnose ${key}`,
+      },
+    ],
+  }
+}
+
 /** Explains why a requested address or pool was refused. */
 function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplanation {
-  const { installNamespace, service } = input
+  const { installNamespace, service, allocation } = input
+  if (allocation.kind === "decided" && allocation.slip && "blockers" in refusal) return explainSlip(allocation.slip)
   const edit = shell`kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
     case "pool-exhausted":

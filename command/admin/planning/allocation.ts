@@ -13,11 +13,12 @@ import { decideAllocation } from "../../../decisions/allocation/decide.ts"
 import { releasesAddress } from "../../../decisions/allocation/sharing.ts"
 import { buildDesiredStatus, applyPendingWrite } from "../../../decisions/allocation/pending-write.ts"
 import { findConfiguredAddresses, findServiceAddresses } from "../../../decisions/allocation/addresses-in-use.ts"
-import type { AllocationVerdict } from "../../../decisions/allocation/outcome.ts"
+import { type AllocationVerdict, awaitsSharers } from "../../../decisions/allocation/outcome.ts"
 import { ReconcileQueue } from "../../../decisions/allocation/reconcile-queue.ts"
 import { parseCurrentAddresses } from "../../../decisions/allocation/request.ts"
 import type { ClaimTable } from "../../../decisions/allocation/claim-table.ts"
 import { listOpenClaims, type OpenClaim } from "../../../decisions/allocation/open-claims.ts"
+import { type News, WaitList } from "../../../decisions/allocation/wait-list.ts"
 import { loadClaims } from "../claims.ts"
 import type { ObjectSet } from "../manifests/objects.ts"
 
@@ -55,6 +56,9 @@ export class AllocationSimulator {
   readonly #claims: ClaimTable
   readonly #queue: ReconcileQueue
   readonly #holding = new Set<ServiceKey>()
+  readonly #waiting = new WaitList()
+  /** The Services that keep an address in case its other Services get the same edit. */
+  readonly #awaiting = new Set<ServiceKey>()
   /** The controller decides again after its own write. That matters to a Service with a further claim. */
   readonly #written = new Set<SimulatedService>()
   #nowMs: number
@@ -93,8 +97,9 @@ export class AllocationSimulator {
     this.#claims.setKnownUses(key, findServiceAddresses(service, loadBalancerClass))
     if ((service.loadBalancerClass ?? "") !== loadBalancerClass || (entry === undefined && !needsReconcile(service))) {
       this.#services.delete(key)
+      this.#waiting.delete(key)
       this.#claims.retention.release(key, this.#nowMs)
-      if (this.#table.release(key)) this.#requeueWaiting()
+      if (this.#table.release(key)) this.#requeueWaiting([key])
       return
     }
     this.#claims.observe(service, this.#nowMs)
@@ -104,9 +109,16 @@ export class AllocationSimulator {
 
   /**
    * Allocates addresses to the queued Services, and returns the decisions.
-   * @param options.expectsPools True if the caller may change the IPAddressPools again before a Service's grace is over.
+   * @param options.expectsPools True if the caller may make further changes before a Service's grace is over.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedReconcile[] {
+    const results = this.#drain(expectsPools, true)
+    if (expectsPools || this.#awaiting.size === 0) return results
+    for (const key of this.#awaiting) this.#requeue(key)
+    return [...results, ...this.#drain(false, false)]
+  }
+
+  #drain(expectsPools: boolean, expectsSharers: boolean): readonly SimulatedReconcile[] {
     const results: SimulatedReconcile[] = []
     const deferred: ParsedService[] = []
     const pools = this.#pools
@@ -130,14 +142,20 @@ export class AllocationSimulator {
       }
 
       const before = this.#table.getAssignment(key)
-      const verdict = this.#decide(entry.service)
+      const verdict = this.#decide(entry.service, expectsSharers)
+      if (this.#awaiting.delete(key)) this.#holding.add(key)
       this.#holdLost(entry.service)
+      if (awaitsSharers(verdict)) {
+        this.#holding.delete(key)
+        this.#awaiting.add(key)
+      }
       entry.last = verdict
+      this.#waiting.set(entry.service, verdict)
       this.#claims.record(entry.service, verdict, this.#nowMs)
       entry.service = applyVerdict(entry.service, verdict)
       results.push({ key, verdict })
       if (verdict.decision.hasChanged && this.#claims.retention.isReturning(key)) this.#written.add(entry)
-      if (releasesAddress(before, this.#table.getAssignment(key))) this.#requeueWaiting()
+      if (releasesAddress(before, this.#table.getAssignment(key))) this.#requeueWaiting([key])
     }
 
     for (const service of deferred) {
@@ -159,14 +177,14 @@ export class AllocationSimulator {
       last?.reasons.some((reason) => "refusal" in reason && reason.refusal.kind === "restore-running")
     if (!this.#services.values().some(isRestoring)) return results
     this.#nowMs += restoreQuietMs
-    this.#requeueWaiting()
+    this.#requeueWaiting("all")
     return [...results, ...this.settle()]
   }
 
   /** Returns the addresses that the controller would allocate to a Service, with the reasons. The allocation is not kept. */
   preview(service: ParsedService): AllocationVerdict {
     const assignment = this.#table.getAssignment(service.key)
-    const verdict = this.#decide(service)
+    const verdict = this.#decide(service, false)
     this.#table.release(service.key)
     if (assignment !== undefined) this.#table.adopt(assignment)
     return verdict
@@ -197,9 +215,11 @@ export class AllocationSimulator {
     return this.#services.get(key)?.last
   }
 
-  #decide(service: ParsedService): AllocationVerdict {
+  #decide(service: ParsedService, expectsSharers: boolean): AllocationVerdict {
     this.#table.reserve(this.#claims.takeChanges())
-    return decideAllocation(service, this.#table, this.#claims.getHints(service, this.#nowMs))
+    const hints = this.#claims.getHints(service, this.#nowMs)
+    const { mayAwaitSharers: _, ...final } = hints
+    return decideAllocation(service, this.#table, expectsSharers ? hints : final)
   }
 
   /** An address stays unavailable until its holder's status is written. The controller decides faster than it writes. */
@@ -216,12 +236,17 @@ export class AllocationSimulator {
     this.#holding.clear()
     for (const { service } of this.#written) this.#queue.add(service)
     this.#written.clear()
-    if (this.#claims.takeNews() || released.length > 0) this.#requeueWaiting()
+    const news = this.#claims.takeNews()
+    if (news !== undefined || released.length > 0) this.#requeueWaiting(news === "all" ? news : released)
   }
 
-  #requeueWaiting(): void {
-    const waiting = [...this.#services.values()].filter(({ last }) => last?.decision.isWaitingForRelease)
-    for (const { service } of waiting.sort((a, b) => (a.service.key < b.service.key ? -1 : 1))) this.#queue.add(service)
+  #requeueWaiting(cause: News | readonly ServiceKey[]): void {
+    for (const key of this.#waiting.list(cause)) this.#requeue(key)
+  }
+
+  #requeue(key: ServiceKey): void {
+    const service = this.service(key)
+    if (service !== undefined) this.#queue.add(service)
   }
 
   /** Switches to new pools. Keeps the existing address assignments, and queues every Service for a reconcile. */

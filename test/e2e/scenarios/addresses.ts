@@ -189,10 +189,7 @@ export const addressScenarios: readonly Scenario[] = [
         /SharingConflict: .*the sharing keys are equal, but both need the same externalTrafficPolicy/,
       )
       for (const name of ["other-key", "no-key"])
-        await waitForFailure(
-          name,
-          /SharingConflict: can't change sharing key for "troupe-apps\/[a-z-]+", address also in use by/,
-        )
+        await waitForFailure(name, /SharingConflict: the address is in use by Service troupe-apps\/a/)
 
       // Two Services with the policy Local may share an address if they select the same Pods.
       const onSame = (key: number) => ({

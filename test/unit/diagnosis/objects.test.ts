@@ -154,6 +154,25 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
     ],
     "has no address: the requested address is in use by default/other",
   ],
+  "the requested address is kept by a slip in another Service's request": [
+    "address-taken",
+    [
+      ...healthy,
+      service("old", {
+        ip: "192.0.2.200",
+        pool: "segment",
+        annotations: { "metallb.io/loadBalancerIPs": "192.0.2.204" },
+      }),
+      annotatedService("loadBalancerIPs", "192.0.2.200"),
+      {
+        apiVersion: "v1",
+        kind: "ConfigMap",
+        metadata: { name: "troupe-address-retention", namespace: installNamespace },
+        data: { assignments: "default/old 192.0.2.200\n" },
+      },
+    ],
+    'has no address: default/old keeps the requested address, because its own request is refused: ["192.0.2.204"] is not allowed in config',
+  ],
   "the port that it would share is taken": [
     "port-in-use",
     [

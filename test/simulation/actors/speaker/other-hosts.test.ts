@@ -6,6 +6,7 @@ import { lookAhead } from "../../../../decisions/allocation/scouting.ts"
 import { arpOperations, buildArpFrame, decodeArp } from "../../../../protocols/arp/packet.ts"
 import { formatMac } from "../../../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
+import { respondToNdp } from "../../../../protocols/ndp/respond.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { bgpNamed, l2Named, poolNamed } from "../../../support/configuration.ts"
@@ -156,6 +157,37 @@ test("another host that answers for a whole pool is only a reason to warn", asyn
   t.deepEqual(seen, new Set([132, 133, 134, 135].map((number) => `${at(number)}=${host.mac} proxied`)))
   t.true(host.announced.includes(at(132)))
 })
+
+for (const [name, isProxy] of [
+  ["a router's anycast address is reported, although it is the first of its subnet", false],
+  ["a host that answers for a whole IPv6 pool but the anycast address is only a reason to warn", true],
+] as const)
+  test(name, async (t) => {
+    const extra = { alpha: ["fc00:1::a1"], bravo: ["fc00:1::a2"], charlie: ["fc00:1::a3"] }
+    const { it, addPool } = await start("fc00:1::/124", { ipv6: true, extra })
+    const { packets } = it.sim.environment("router", { addresses: ["fe80::99"] })
+    const links = packets.interfaces()
+    const link = links.ok ? links.value[0] : undefined
+    if (link === undefined) throw new Error("no interface")
+    const table = {
+      get: (asked: Ip) => ((asked === "fc00:1::") === isProxy ? undefined : ("on-this-interface" as const)),
+    }
+    const frame = (bytes: Uint8Array) => {
+      const verdict = respondToNdp(bytes, link.mac, table)
+      if (verdict.decision === "reply" && opened.ok) opened.value.send(verdict.frame)
+    }
+    const opened = packets.open(
+      { interfaceIndex: link.index, frames: "neighbor-solicitation" },
+      { frame, error: () => undefined },
+    )
+    for (let host = 0; host < 16 && opened.ok; host++)
+      opened.value.joinGroup(Uint8Array.of(0x33, 0x33, 0xff, 0, 0, host))
+    addPool()
+    await it.sim.runFor(30_000)
+    const mac = formatMac(link.mac)
+    if (isProxy) t.deepEqual(new Set(listReported(it).map(([, user]) => user)), new Set([`${mac} proxied`]))
+    else t.deepEqual(listReported(it), [["fc00:1::", mac]])
+  })
 
 test("a host stays one when Services have the rest of the pool", async (t) => {
   const { it, addPool } = await start("10.0.0.130-10.0.0.135")

@@ -331,3 +331,39 @@ test("a note beats no other claim, and that of a copy is ignored", async (t) => 
   t.deepEqual(["x", "y"].map(addressOf).sort(), ["10.0.0.3", "10.0.0.4"])
   t.is(await create("web"), "10.0.0.1")
 })
+
+const bothFamilies = { ...dualStack, ipFamilyPolicy: "RequireDualStack" }
+const fixed = reserving("ns/dns=10.0.0.2", [...three, "fc00::1-fc00::3"], { autoAssign: false })
+
+for (const facts of [dualStack, bothFamilies])
+  test(`a Service with one reserved address gets its other one back: ${facts.ipFamilyPolicy}`, async (t) => {
+    const { create, remove } = await start(t, { fixed })
+    t.is(await create("dns", facts), "10.0.0.2 fc00::1")
+    await remove("dns")
+    t.is(await create("dns", facts), "10.0.0.2 fc00::1")
+  })
+
+test("a restore without records gives a Service its noted address beside the reserved one", async (t) => {
+  const { restore, advance, addressOf } = await start(t, { fixed })
+  await restore("dns", "ns/dns 10.0.0.2,fc00::3", bothFamilies)
+  await advance(2 * restoreQuietMs)
+  t.is(addressOf("dns"), "10.0.0.2 fc00::3")
+})
+
+test("a restored Service with one reserved address waits for the pool of its other one", async (t) => {
+  const { create, importRecords, setPools, addressOf } = await start(t, { fixed })
+  await importRecords("ns/dns 10.0.0.2,fc01::3\n")
+  t.is(await create("dns", bothFamilies), "")
+  await setPools({ fixed, late: { addresses: ["fc01::1-fc01::3"], autoAssign: false } })
+  t.is(addressOf("dns"), "10.0.0.2 fc01::3")
+})
+
+for (const names of [["old"], ["old", "new"], ["new", "old"]])
+  test(`a restore of ${names.join(" and ")} moves no Service for a reservation that was waiting`, async (t) => {
+    const { create, remove, importRecords, addressOf } = await start(t, { p: reserving("ns/new=10.0.0.1") })
+    await importRecords("ns/old 10.0.0.1\nns/new 10.0.0.3\n")
+    for (const name of names) t.is(await create(name), name === "old" ? "10.0.0.1" : "10.0.0.3")
+    await remove("old")
+    if (!names.includes("new")) await create("new")
+    t.is(addressOf("new"), "10.0.0.1")
+  })

@@ -55,6 +55,12 @@ test("a pool that is the nodes' subnet does not start with the network address",
   t.is(await create("web"), "10.0.0.2")
 })
 
+test("a small pool at the start of the nodes' IPv6 subnet does not start with the routers' anycast address", async (t) => {
+  const { api, create } = await start(t, { p: ["fc00:1::/124"] })
+  api.putNode(nodeAt("n1", "fc00:1::99"))
+  t.is(await create("web", { clusterIPs: ["fd00::1"], ipFamilies: ["IPv6"] }), "fc00:1::1")
+})
+
 test("excluded addresses are kept by their holders and never assigned again", async (t) => {
   const { create, remove, restart, annotatePools, addressOf, warnings, metrics } = await start(t, {
     p: ["10.0.0.0/29", "fc00::/64"],

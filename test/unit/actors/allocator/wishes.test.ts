@@ -79,8 +79,73 @@ test("a slip in an IPv6 address counts within the /48, and the Service moves whe
   t.is(await annotate("web", at("10.0.0.1,fc00:0:1:5::1")), "10.0.0.1 fc00:0:1::1")
   await setPools({ p: [...pools.p, "fc00:0:1:5::1/128"] })
   t.is(addressOf("web"), "10.0.0.1 fc00:0:1:5::1")
-  t.is(await annotate("web", at("10.0.0.1,fc00:0:2::1")), "")
+  t.is(await annotate("web", at("10.0.0.1,fc00:0:2::1")), "10.0.0.1")
 })
+
+const required = { ...dualStack, ipFamilyPolicy: "RequireDualStack" }
+const lan6 = { lan6: ["fc00:6::/120"] }
+
+for (const [what, request, facts] of [
+  ["forgets the policy", at("10.0.0.1,fc00:6::5"), {}],
+  ["mistypes the prefix, and prefers dual stack", at("10.0.0.1,fd00:6::5"), dualStack],
+  ["mistypes the prefix, and requires dual stack", at("10.0.0.1,fd00:6::5"), required],
+  ["mistypes the address, and requires dual stack", at("10.0.0.1,fc00:6:5"), required],
+  ["mistypes the pool, and requires dual stack", inPool("office,lna6"), required],
+] as const)
+  test(`a Service that adds IPv6 keeps its IPv4 address if it ${what}`, async (t) => {
+    const { api, create, annotate, advance, restart, setPools } = await start(t, { ...office, ...lan6 })
+    await create("web")
+    api.changeService("ns/web", { ...facts, annotations: { ...from("office"), ...request } })
+    await advance()
+    await restart()
+    await setPools(lan6, graceMs / 2)
+    await setPools({ ...office, ...lan6 }, graceMs)
+    t.deepEqual(new Set(api.writes.map(({ ingress }) => ingress.join())), new Set(["10.0.0.1"]))
+
+    api.changeService("ns/web", required)
+    t.is(await annotate("web", { ...at("10.0.0.1,fc00:6::5"), ...inPool("office,lan6") }), "10.0.0.1 fc00:6::5")
+  })
+
+test("a Service keeps the requested address of one family while it drops the other, or that loses its range", async (t) => {
+  const { api, create, advance, setPools, addressOf } = await start(t, { ...office, ...lan6 })
+  await create("web", { ...required, annotations: at("10.0.0.1,fc00:6::5") })
+  await setPools(office, 2 * graceMs)
+  t.is(addressOf("web"), "10.0.0.1")
+  await create("rival", { ...required, annotations: at("10.0.0.2,fc00:6::5") })
+  await setPools({ ...office, ...lan6 })
+  t.deepEqual(["web", "rival"].map(addressOf), ["10.0.0.1 fc00:6::5", ""])
+
+  api.changeService("ns/web", { clusterIPs: ["10.96.0.1"], ipFamilies: ["IPv4"], ipFamilyPolicy: "SingleStack" })
+  await advance()
+  t.is(addressOf("web"), "10.0.0.1")
+})
+
+test("Services that swap their IPv6 addresses keep their IPv4 addresses throughout", async (t) => {
+  const { api, create, annotate, addressOf } = await start(t, { ...office, ...lan6 })
+  await create("a", { ...required, annotations: at("10.0.0.1,fc00:6::1") })
+  await create("b", { ...required, annotations: at("10.0.0.2,fc00:6::2") })
+  await annotate("a", at("10.0.0.1,fc00:6::2"))
+  await annotate("b", at("10.0.0.2,fc00:6::1"))
+  t.deepEqual(["a", "b"].map(addressOf), ["10.0.0.1 fc00:6::2", "10.0.0.2 fc00:6::1"])
+  t.true(api.writes.every(({ ingress }) => ingress.length > 0))
+})
+
+for (const wish of ["request", "reservation"])
+  test(`Services that each have a ${wish} for the next one's address are decided a few times each`, async (t) => {
+    const names = Array.from({ length: 60 }, (_, i) => `s${i}`)
+    const pool = (marks = {}) => ({ p: { addresses: ["10.0.0.0/24"], marks } })
+    const { api, create, annotate, setPools, addressOf, advance, metrics } = await start(t, pool())
+    for (const name of names) await create(name)
+    api.onService = () => {}
+    const before = (await metrics()).reconciles
+    const wanted = names.map((_, i) => `10.0.0.${i + 1}`)
+    if (wish === "request") for (const [i, name] of names.entries()) await annotate(name, at(wanted[i] ?? ""))
+    else await setPools(pool({ reservations: names.map((name, i) => `ns/${name}=${wanted[i]}`).join() }))
+    await advance(60_000)
+    t.deepEqual(names.map(addressOf), wanted)
+    const count = (await metrics()).reconciles - before
+    t.true(count <= 10 * names.length, `${count} decisions`)
+  })
 
 test("a Service with a slip keeps its address through a restore and a renamed pool", async (t) => {
   const { store, advance, create, setPools, addressOf } = await start(t, office)

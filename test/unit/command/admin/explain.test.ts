@@ -65,7 +65,7 @@ test("a waiting Service shows its request and the reason", (t) => {
   t.like(explained, { addresses: [], allocation: { state: "waiting" } })
   t.true(explained.request.includes("addresses 10.0.0.1"))
   t.true(explained.request.includes("pool a"))
-  t.regex(explained.allocation.reasons.join("\n"), /sharing key for "default\/web".*default\/holder/)
+  t.regex(explained.allocation.reasons.join("\n"), /the address is in use by Service default\/holder/)
   t.is(result(explained)["a"], "this pool is skipped because the Service requests specific addresses")
 })
 

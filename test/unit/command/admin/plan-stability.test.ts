@@ -99,7 +99,7 @@ test("a reason is listed once, even if a waiting Service is reconciled repeatedl
   const planned = planChanges(set(...present), [late, otherTerms, moves].map(manifest), options)
   const found = planned.services.find(({ service }) => service === "default/late")
   t.deepEqual(found?.addresses.reasons, [
-    'can\'t change sharing key for "default/late", address also in use by default/web',
+    "the address is in use by Service default/web, and only Services with the same sharing key can share one",
     "gets 10.0.0.1 (pool a, requested by address)",
   ])
 })
@@ -111,4 +111,23 @@ test("a new Service without an address is listed with the reason, but one that a
   t.deepEqual(others, [])
   t.is(found?.service, "default/late")
   t.deepEqual(found?.addresses, { before: [], after: [], reasons: ['["10.9.9.9"] is not allowed in config'] })
+})
+
+test("the same edit of all Services of an address moves none, and the edit of one moves that one", (t) => {
+  const dns = (protocol: string, key: string, more = {}) =>
+    service(protocol.toLowerCase(), {
+      annotations: { "metallb.io/allow-shared-ip": key },
+      spec: { ports: [{ protocol, port: 53 }] },
+      ...more,
+    })
+  const running = ["TCP", "UDP"].map((protocol) => dns(protocol, "old", { ip: "10.0.0.1", pool: "a" }))
+  const plan = (...protocols: string[]) =>
+    planChanges(
+      set(pool("a", ["10.0.0.1-10.0.0.9"]), ...running),
+      protocols.map((one) => manifest(dns(one, "new"))),
+      options,
+    )
+  t.deepEqual(plan("TCP", "UDP").services, [])
+  t.notRegex(plan("TCP", "UDP").notes.join(), /timing/)
+  t.like(plan("TCP").services, [{ service: "default/tcp", addresses: { after: ["10.0.0.2"] } }])
 })

@@ -104,7 +104,7 @@ const cases: Readonly<Record<string, Case>> = {
   "the requested address is taken": {
     before: [service("ns/first", { loadBalancerIP: "10.0.0.1" })],
     facts: { loadBalancerIP: "10.0.0.1" },
-    reported: `False SharingConflict: can't change sharing key for "ns/web", address also in use by ns/first`,
+    reported: `False SharingConflict: the address is in use by Service ns/first, and only Services with the same sharing key can share one`,
   },
   "its port is taken": {
     before: [service("ns/first", { loadBalancerIP: "10.0.0.1", ...requests("allow-shared-ip", "k") })],
