@@ -35,6 +35,7 @@ type FindingKind =
   | "service-idle"
   | "service-ignored"
   | "advertisement-unused"
+  | "advertisements-conflict"
   | "unchecked"
 
 /** One entry of the list from which `status`, `diagnose`, `top` and the page take the installation's health. */

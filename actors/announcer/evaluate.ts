@@ -3,10 +3,10 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { isDeepStrictEqual } from "node:util"
 import { getRequestedIps, parseCurrentAddresses } from "../../decisions/allocation/request.ts"
-import type { ParsedService, ServiceKey } from "../../config/objects.ts"
+import type { ConfigResources, ParsedService, ServiceKey } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
-import { setOrDelete, takeSetValues } from "../../common/collections.ts"
+import { memoize, setOrDelete, takeSetValues } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
@@ -25,6 +25,8 @@ import {
   listAdvertisedPrefixes,
   updateCachedService,
 } from "./cache.ts"
+import { compileUsable } from "../../config/compile.ts"
+import { rateNode } from "../../decisions/announcement/last-resort.ts"
 import { limitToKeepers } from "./keepers.ts"
 import { collectLastResort } from "./last-resort.ts"
 import { collectDownLinks, collectPassGroups, decideLiveness, listOtherSpeakers } from "./members.ts"
@@ -43,7 +45,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
   const isLivenessOn = decideLiveness(config, members) === "on"
 
-  return omitUndefined({
+  const view = omitUndefined<ClusterView>({
     nodeName: config.nodeName,
     snapshot,
     nodes: cache.nodes,
@@ -65,7 +67,12 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
     leaving: drain.isLeaving || undefined,
   })
+  const { resources } = configuration
+  const clusterWide = resources && rateNode(view, config.nodeName) === "departing" && compileClusterWide(resources)
+  return clusterWide ? { ...view, clusterWide } : view
 }
+
+const compileClusterWide = memoize((resources: ConfigResources) => compileUsable(resources, {}).snapshot)
 
 function findNamedPorts(snapshot: ConfigSnapshot, masters: ClusterView["masters"]): ClusterView["masters"] {
   if (masters === undefined) return undefined

@@ -6,7 +6,7 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AnnouncementChanged } from "../history/messages.ts"
 import { formatPartKey, matchParts, type PartKey } from "../../decisions/announcement/parts.ts"
-import { findWarnings } from "./warnings.ts"
+import { conflictEvent, findWarnings } from "./warnings.ts"
 import { findSuccessor, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import { describePolicy, isPolicyReason } from "../../decisions/announcement/policies.ts"
 import { decideService, retiredVerdict, type ServiceVerdict } from "../../decisions/announcement/service.ts"
@@ -106,9 +106,12 @@ export const serviceAnnouncerActor: Actor<ServiceConfig, ServiceState, DecisionR
       const after = apply(address && before?.ips[1] ? { ...before, ips: [address] } : before, verdict, input)
       for (const message of listPortWarnings(after, input))
         if (isNew(message)) createEventRecorder(config, input)("Warning", "announceFailed", message)
-      for (const warning of findWarnings(verdict))
-        if (isNew(JSON.stringify(warning)))
-          context.log[warning.level](warning.message, { service: config.key, ...warning.fields })
+      for (const warning of findWarnings(verdict)) {
+        if (!isNew(JSON.stringify(warning))) continue
+        const { level, message, fields } = warning
+        context.log[level](message, { service: config.key, ...fields })
+        if (fields["event"] === conflictEvent) createEventRecorder(config, input)("Warning", conflictEvent, message)
+      }
       return buildOutcome(config.key, verdict, after, shortlist, input)
     })
     for (const before of ended) apply(before, retiredVerdict, inputs[0])

@@ -14,6 +14,9 @@ export interface AnnouncementWarning {
   readonly fields: Readonly<Record<string, string>>
 }
 
+/** A warning with this `event` is also an Event on the Service. */
+export const conflictEvent = "conflictingAdvertisements"
+
 export function findWarnings({ decision, reasons }: ServiceVerdict): readonly AnnouncementWarning[] {
   const warnings: AnnouncementWarning[] = []
   const addWarning = (level: AnnouncementWarning["level"], message: string, fields: AnnouncementWarning["fields"]) =>
@@ -31,8 +34,8 @@ export function findWarnings({ decision, reasons }: ServiceVerdict): readonly An
   if (decision.kind !== "considered") return warnings
 
   for (const reason of decision.bgp.reasons) {
-    if (reason.rule === "conflicting-local-pref") {
-      addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
+    if (reason.rule === "conflicting-attribute") {
+      addWarning("warn", describeBgpReason(reason), { event: conflictEvent })
     } else if (reason.rule === "node-ineligible" && !isDrainReason(reason.reason)) {
       // A drained node gets no warning, because an operator drained it on purpose.
       const message = `this node may not announce Services because ${describeIneligible(reason.reason)}`

@@ -82,7 +82,9 @@ function mergeAttributes(first: Attributes, second: Attributes): Attributes {
 
   const localPref = first.localPref || second.localPref
   const med = pickLowest(first.med, second.med)
-  const prepend = pickLowest(first.prepend, second.prepend)
+  // A last resort that sends its usual AS path does so to pass the router's filter.
+  const hasPlainPath = isLastResortRoute(first) && (first.prepend === undefined || second.prepend === undefined)
+  const prepend = hasPlainPath ? undefined : pickLowest(first.prepend, second.prepend)
   const hasAllCommunities = second.communities.every((community) => first.communities.includes(community))
   if (hasAllCommunities && localPref === first.localPref && med === first.med && prepend === first.prepend) return first
   const communities = hasAllCommunities

@@ -8,6 +8,8 @@ import type { RingSupport } from "./ring-rules.ts"
 export interface ClusterView extends RingSupport {
   readonly nodeName: string
   readonly snapshot: ConfigSnapshot
+  /** The configuration with the BGPAdvertisements of other nodes too. Only a node that is `departing` needs it. */
+  readonly clusterWide?: ConfigSnapshot
   readonly nodes: ReadonlyMap<string, ParsedNode>
   /**
    * The nodes whose speaker is alive or suspect according to gossip. There are two special values:
@@ -39,6 +41,8 @@ export interface ClusterView extends RingSupport {
   /** The gateways of this node. It never announces their addresses. */
   readonly gateways?: readonly string[]
   readonly loadBalancerClass?: string
+  /** Set to predict the decisions of MetalLB's speaker. */
+  readonly hasMetallbRules?: true
   readonly ignoreExcludeLoadBalancer: boolean
   /** The nodes drained by `troupe drain`. Absent if there are none. */
   readonly drained?: ReadonlySet<string>

@@ -21,6 +21,13 @@ function findOnNode({ nodes, lastResortTaints = defaultLastResortTaints }: Nodes
   return departure ?? (taints?.some(({ key }) => lastResortTaints.includes(key)) === true ? "tainted" : undefined)
 }
 
+/** Rates a node as a next hop. One that is `departing` is only tainted, in maintenance or being deleted, and still serves. */
+export function rateNode(view: NodesView, node: string): "fit" | "departing" | "unfit" {
+  const [onNode, reported] = [findOnNode(view, node), view.lastResort?.get(node)]
+  if (onNode === "shutting-down" || (reported !== undefined && reported !== "hold-down")) return "unfit"
+  return onNode === undefined ? "fit" : "departing"
+}
+
 /** Returns why a node ranks last in the layer 2 election of a Service with these advertisements. */
 export function findLayer2LastResort(
   view: ClusterView,

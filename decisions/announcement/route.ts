@@ -1,6 +1,9 @@
 /** The GRACEFUL_SHUTDOWN community (RFC 8326 §3). */
 export const gracefulShutdown = "65535:0"
 
+/** The LOCAL_PREF of a route that sets none. */
+export const defaultLocalPref = 100
+
 /** The route that one BGPAdvertisement creates for one address. */
 export interface AdvertisedRoute {
   /** The prefix of the route, in canonical CIDR notation. */
@@ -26,13 +29,14 @@ const lastResortPrepends = 3
 /**
  * Gives a route the lowest preference. Not every router honors the community, so eBGP gets more prepends than any other node's
  * route has (`longestPrepend`). iBGP gets LOCAL_PREF 0, and the worst MED for a tie with MetalLB's native speaker, which sends 0.
+ * Without `longestPrepend`, the AS path stays as it is.
  */
-export const toLastResortRoute = (route: AdvertisedRoute, longestPrepend: number): AdvertisedRoute => ({
+export const toLastResortRoute = (route: AdvertisedRoute, longestPrepend?: number): AdvertisedRoute => ({
   ...route,
   localPref: 0,
   communities: [...new Set([...route.communities, gracefulShutdown])].sort(compareCommunities),
   med: worstMed,
-  prepend: longestPrepend + lastResortPrepends,
+  ...(longestPrepend !== undefined && { prepend: longestPrepend + lastResortPrepends }),
 })
 
 /** Returns true if a `localPref` of 0 is meant as the lowest value (RFC 8326). Any other 0 selects the default. */

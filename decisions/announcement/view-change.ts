@@ -3,8 +3,9 @@ import { memoize } from "../../common/collections.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
+import { dependsOnPeers } from "./conflicts.ts"
 import { hasLocalTrafficPolicy } from "./endpoints.ts"
-import { findLastResort } from "./last-resort.ts"
+import { findLastResort, rateNode } from "./last-resort.ts"
 import { findIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
 import { type ElectionInput, entersShortlist, hasSpeaker, type ElectionShortlist } from "./shortlist.ts"
@@ -47,6 +48,8 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
     // A node without a link announces only if no other node has one, so a change to one node can affect any other.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
+    // The AS path of a departing node depends on all others.
+    if (rateNode(after, after.nodeName) === "departing") return "all"
     // A node outside a shortlist may now win. Speakers that missed it would keep the old leader.
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -108,8 +111,7 @@ const getClusterWideInputs = (view: ClusterView) => ({
   nodesWithoutPeer: undefined,
   speakers: typeof view.speakers === "string" ? view.speakers : undefined,
   election: view.election?.kind,
-  // Only beside an invalid advertisement does a route depend on which peers exist.
-  peers: hasInvalidAdvertisement(view.snapshot) && view.snapshot.peers.map(({ name }) => name),
+  peers: view.snapshot.pools.values().some(dependsOnPeers) && view.snapshot.peers.map(({ name }) => name),
   snapshot: omitNodes(view.snapshot),
 })
 
@@ -121,9 +123,6 @@ const omitNodes = memoize(({ pools }: ConfigSnapshot) =>
     bgp: bgpAdvertisements.map((advertisement) => ({ ...advertisement, nodes: undefined })),
   })),
 )
-
-const hasInvalidAdvertisement = ({ pools }: ConfigSnapshot): boolean =>
-  pools.values().some(({ bgpAdvertisements }) => bgpAdvertisements.some(({ isInvalid }) => isInvalid))
 
 /** Returns a function that collects everything about one node that announcement decisions depend on. */
 function createNodeReader(view: ClusterView) {
@@ -137,6 +136,8 @@ function createNodeReader(view: ClusterView) {
       hasSpeaker(node, view),
       nodesWithoutPeer?.has(node) === true,
       findLastResort(view, node),
+      rateNode(view, node),
+      speakers === "off" && nodes.get(node)?.notReady === undefined,
       view.missingInterfaces?.get(node),
       layer2.map((advertisement) => advertisement.nodes.has(node) && (advertisement.scores.get(node) ?? 0)),
       bgp.map((advertisement) => advertisement.nodes.has(node)),

@@ -4,6 +4,7 @@ import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { RouterObservation } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
+import { suspectPathFilter } from "../routes.ts"
 import {
   buildFailedCheck,
   isProbeInapplicable,
@@ -66,8 +67,7 @@ export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly Se
     const rejected = probes.find(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
-    if (rejected !== undefined)
-      return buildFailedCheck({ address, peer }, explainMissingRoute(input.service.key, rejected))
+    if (rejected !== undefined) return buildFailedCheck({ address, peer }, explainMissingRoute(input, rejected))
 
     // Silence proves nothing about the route. `checkIngress` decides what it means for each port.
     return buildUntestableCheck(
@@ -80,19 +80,21 @@ export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly Se
 }
 
 function explainMissingRoute(
-  service: string,
+  { service, announced }: DiagnosisInput,
   { address, peer, router, unreachable }: RouterObservation,
 ): DiagnosisFinding {
   const isCertain = unreachable?.by === router && unreachable.reason === icmpReasons.noRoute
+  const filter = suspectPathFilter(announced)
   return {
     cause: "router-has-no-route",
     certainty: isCertain ? "certain" : "probable",
-    effect: describeUnreachable(service, [address]),
+    effect: describeUnreachable(service.key, [address]),
     reason: isCertain
       ? `${peer} has no route to the address, although the BGP session is up`
       : `${peer} probably has no working route to the address, although the BGP session is up`,
     measured: `${unreachable?.by} replies with an ICMP error (${unreachable?.reason})`,
     candidates: [
+      ...(filter === undefined ? [] : [{ text: filter }]),
       {
         text: "The router rejects the route because of an import policy, a prefix limit or the next hop. Check its received routes",
       },

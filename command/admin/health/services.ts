@@ -3,6 +3,7 @@ import { findAddressWarnings } from "../../../diagnosis/address-warnings.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { findIgnoredRequests } from "../../../diagnosis/ignored.ts"
+import { listConflicts } from "../../../diagnosis/routes.ts"
 import { formatList, listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { DiagnosisIndex } from "../diagnose/diagnosis-index.ts"
 import type { DiagnosisInput } from "../../../diagnosis/input.ts"
@@ -59,6 +60,7 @@ function findFaults(input: DiagnosisInput): readonly ServiceFault[] {
     ...(state === "unknown" ? findDoubts(input) : []),
     ...findUnbacked(input),
     ...findUnused(input),
+    ...findConflicts(input),
     ...findContested(input),
     ...ignored,
   ]
@@ -68,6 +70,12 @@ const findContested = (input: DiagnosisInput): readonly ServiceFault[] =>
   findAddressWarnings(input).map(({ message: reason, fix }) => {
     const service = input.service.key
     return { kind: "address-in-use", result: "warning", service, line: `${service}: ${reason}`, reason, fix }
+  })
+
+const findConflicts = ({ service: { key: service }, announced }: DiagnosisInput): readonly ServiceFault[] =>
+  listConflicts(announced).map((reason) => {
+    const fix = [{ text: "Give both the same value, or let only one of them select the Service" }]
+    return { kind: "advertisements-conflict", result: "warning", service, line: `${service}: ${reason}`, reason, fix }
   })
 
 /** Such a Service is announced, because it has endpoints, and kube-proxy refuses every connection. */

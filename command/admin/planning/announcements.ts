@@ -1,4 +1,5 @@
 import { getPartKey } from "../../../decisions/announcement/parts.ts"
+import { listLiveNodes } from "../../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../../decisions/announcement/cluster-view.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
 import { findLayer2Leader } from "../../../decisions/announcement/layer2.ts"
@@ -29,7 +30,7 @@ import { deduplicate, formatList } from "../../../diagnosis/text.ts"
 
 /** The configuration that each node's speaker should be running, compiled from the resources. Used to predict announcements. */
 export interface ActiveConfiguration
-  extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints" | "sharesWithSelectors"> {
+  extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints" | "sharesWithSelectors" | "hasMetallbRules"> {
   readonly snapshots: ReadonlyMap<string, ConfigSnapshot>
   /** A guess for speakers that were not asked: connection draining works between all nodes if it is on. */
   readonly passGroups?: NonNullable<ClusterView["passGroups"]>
@@ -93,6 +94,7 @@ export function compileActiveConfig(
     snapshots,
     ignoresExcludeLabel: parsedObjects.ignoresExcludeLabel,
     lastResortTaints: parsedObjects.lastResortTaints,
+    hasMetallbRules,
     sharesWithSelectors: parsedObjects.sharesWithSelectors,
     passGroups: parsedObjects.hasDraining ? new Map(snapshots.keys().map((node) => [node, 1])) : undefined,
     listSharers: createSharerLookup(parsedObjects),
@@ -228,6 +230,13 @@ export function predictAnnouncements(
   return { layer2: { node: leader.node, interfaces: decision.interfaces }, bgp, verdicts }
 }
 
+/** A last resort still needs to know the other nodes, on which its AS path depends. */
+const omitElection = (view: ClusterView, isLastResort: boolean): ClusterView => ({
+  ...view,
+  speakers: "unknown",
+  ...(isLastResort && { speakerNodes: new Set(listLiveNodes(view)) }),
+})
+
 /** Runs the speakers' decision on one Service. `decideAlike` runs it once for each class of nodes. */
 function createDecider(
   service: ParsedService,
@@ -250,9 +259,9 @@ function createDecider(
   const withoutElection: ServiceVerdict[] = []
   const withElection: ServiceVerdict[] = []
 
-  function decideAlike({ node, view, classId }: RosterEntry, shouldElect: boolean): ServiceVerdict {
+  function decideAlike({ node, view, classId, isLastResort }: RosterEntry, shouldElect: boolean): ServiceVerdict {
     const isAlike = !hosts.has(node)
-    const plain = (isAlike ? withoutElection[classId] : undefined) ?? decide({ ...view, speakers: "unknown" })
+    const plain = (isAlike ? withoutElection[classId] : undefined) ?? decide(omitElection(view, isLastResort))
     if (isAlike) withoutElection[classId] = plain
     if (!shouldElect || getLayer2(plain)?.decision.kind !== "undecided") return plain
 

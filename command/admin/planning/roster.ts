@@ -4,6 +4,7 @@ import type { ParsedNode } from "../../../config/objects.ts"
 import { selectorsAllow } from "../../../config/selector.ts"
 import type { ConfigSnapshot } from "../../../config/snapshot.ts"
 import type { ClusterView } from "../../../decisions/announcement/cluster-view.ts"
+import { dependsOnPeers } from "../../../decisions/announcement/conflicts.ts"
 import { findLastResort } from "../../../decisions/announcement/last-resort.ts"
 import { findIneligibleReason } from "../../../decisions/announcement/node-eligibility.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
@@ -19,8 +20,8 @@ export interface SpeakerContext {
 }
 
 interface SpeakerSettings
-  extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints">,
-    Pick<ClusterView, "passGroups"> {
+  extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints" | "hasMetallbRules">,
+    Pick<ClusterView, "passGroups" | "clusterWide"> {
   readonly snapshots: ReadonlyMap<string, ConfigSnapshot>
 }
 
@@ -38,7 +39,7 @@ export interface RosterEntry {
 /** Returns the speakers, sorted by node. Without a known speaker Pod, each node counts. */
 export const getRoster = memoize((active: SpeakerSettings) =>
   memoize((context: SpeakerContext): readonly RosterEntry[] => {
-    const { snapshots, ignoresExcludeLabel, lastResortTaints, passGroups } = active
+    const { snapshots, clusterWide, ignoresExcludeLabel, lastResortTaints, hasMetallbRules, passGroups } = active
     const { nodes, loadBalancerClass, live } = context
     const speakers = live?.speakers ?? context.speakers
     const classify = createClassifier()
@@ -49,11 +50,13 @@ export const getRoster = memoize((active: SpeakerSettings) =>
       const view = omitUndefined<ClusterView>({
         nodeName: node,
         snapshot,
+        clusterWide,
         nodes,
         speakers,
         loadBalancerClass: loadBalancerClass || undefined,
         ignoreExcludeLoadBalancer: ignoresExcludeLabel,
         lastResortTaints,
+        hasMetallbRules,
         passGroups,
       })
       const labels = nodes.get(node)?.labels ?? {}
@@ -75,8 +78,7 @@ function createClassifier(): (view: ClusterView) => number {
       // The next class is always the first of these pools.
       id: classes.size,
       scopes: [...new Set(advertisements.map(({ nodes }) => nodes))],
-      // The routes beside an invalid advertisement name their peers.
-      namesPeers: all.some(({ bgpAdvertisements }) => bgpAdvertisements.some(({ isInvalid }) => isInvalid)),
+      namesPeers: all.some(dependsOnPeers),
     }
   })
 

@@ -233,18 +233,6 @@ export function brokenServices({ nodes, client, router }: LabLayout): Readonly<R
         slice("local-elsewhere", [{ address: at("", 0), node: first?.name ?? "" }]),
       ],
     },
-    contradiction: {
-      cause: "advertisements-conflict",
-      line: "does not answer at ADDRESS: two BGPAdvertisements contradict each other",
-      objects: [
-        pool("contradiction", "198.51.100.130/32"),
-        ...[100, 200].map((localPref) => ({
-          ...bgp("contradiction", { localPref, serviceSelectors: [{ matchLabels: { tier: "both" } }] }),
-          metadata: { name: `preference-${localPref}`, namespace: systemNamespace },
-        })),
-        service("contradiction", { labels: { tier: "both" }, annotations: { "address-pool": "contradiction" } }),
-      ],
-    },
     "no-peer": {
       cause: "no-bgp-peer",
       line: "does not answer at ADDRESS: BGPAdvertisement no-peer names the peer missing, which does not exist",

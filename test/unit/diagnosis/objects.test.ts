@@ -283,23 +283,6 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
     ],
     "does not answer at 192.0.2.200: the Service's allow-shared-ip annotation cannot be combined with the serviceSelectors of its L2Advertisement",
   ],
-  "advertisements that contradict each other": [
-    "advertisements-conflict",
-    [
-      ...machines,
-      segment,
-      pods,
-      peer("tor"),
-      ...[100, 200].map((localPref) =>
-        resource("BGPAdvertisement", `b${localPref}`, {
-          localPref,
-          serviceSelectors: [{ matchLabels: { tier: "web" } }],
-        }),
-      ),
-      service("web", { ip: "192.0.2.200", labels: { tier: "web" } }),
-    ],
-    "does not answer at 192.0.2.200: two BGPAdvertisements contradict each other",
-  ],
   "nodes that are excluded by label": [
     "node-excluded",
     [...excluded, ...speakers, segment, layer2, pods, web],

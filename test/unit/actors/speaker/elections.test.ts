@@ -232,3 +232,48 @@ test("no node answers or stands by for the address of a dual-stack Service whose
   const standby = [...speakers.values()].flatMap(({ layer2 }) => tablesAfter(layer2.flat()).at(-1)?.wire?.standby ?? [])
   t.deepEqual(new Set(standby.map(({ ip }) => ip)), new Set([v4]))
 })
+
+test("a node in maintenance sends its usual AS path as soon as no other node is better", async (t) => {
+  const [own = "", ...others] = names
+  const { speakers, change } = await ring("troupe", (cluster) => {
+    cluster.putEndpoints(endpointsOn("a", [own]))
+    put(cluster, "a", families.IPv4(0))
+    cluster.putNode(node(own, { departure: "maintenance", labels: { rack: "a" } }))
+    // The other nodes announce through an advertisement that this one's configuration omits.
+    const select = (operator: "Exists" | "DoesNotExist") => ({
+      nodeSelectors: [{ matchExpressions: [{ key: "rack", operator }] }],
+    })
+    cluster.configure({
+      ...dualStack,
+      bgpAdvertisements: [bgpNamed("a", select("Exists")), bgpNamed("b", select("DoesNotExist"))],
+    })
+  })
+  const getPrepend = () =>
+    speakers
+      .get(own)
+      ?.peers()?.[0]
+      ?.routes.map(({ prepend }) => prepend)
+  t.deepEqual(getPrepend(), [3])
+  for (const name of others) await change((cluster) => cluster.putNode(node(name, { departure: "shutting-down" })))
+  t.deepEqual(getPrepend(), [undefined])
+  await change((cluster) => cluster.putNode(node(others[0] ?? "")))
+  t.deepEqual(getPrepend(), [3])
+})
+
+test("a Service with conflicting BGPAdvertisements is announced, and gets one Event", async (t) => {
+  const harness = await speaker({ gossip: "off" })
+  t.teardown(() => harness.system.stop())
+  const serviceSelectors = [{ matchLabels: { tier: "web" } }]
+  const bgpAdvertisements = [bgpNamed("all", {}), bgpNamed("web", { localPref: 200, serviceSelectors })]
+  await harness.change((cluster) => {
+    cluster.configure({ ...dualStack, bgpAdvertisements })
+    put(cluster, "a", families.IPv4(0), { labels: { tier: "web" } })
+  })
+  for (const at of ["alpha", "charlie"]) await harness.change((cluster) => cluster.putEndpoints(endpointsOn("a", [at])))
+  t.like(harness.peers()?.[0]?.routes, [{ localPref: 100 }])
+  const events = harness.cluster.events.filter(({ reason }) => reason === "conflictingAdvertisements")
+  t.deepEqual(
+    events.map(({ message }) => message),
+    ["BGPAdvertisements web and all have conflicting localPref (200 vs 100), so the route gets 100"],
+  )
+})

@@ -89,7 +89,16 @@ test("each node gets the verdict that its own speaker would reach", async (t) =>
       t.deepEqual(active.snapshots.get(nodeName)?.peers, snapshot.peers)
 
       const { speakers } = context
-      const view = { nodeName, snapshot, nodes, speakers, lastResortTaints, ignoreExcludeLoadBalancer: false }
+      const clusterWide = compileUsable(parsed.configuration, {}).snapshot ?? snapshot
+      const view = {
+        nodeName,
+        snapshot,
+        clusterWide,
+        nodes,
+        speakers,
+        lastResortTaints,
+        ignoreExcludeLoadBalancer: false,
+      }
       for (const [key, one] of parsed.services) {
         const own = parsed.endpoints.get(key)
         const shared = buildSharedAddress([{ service: one, endpoints: own }, ...active.listSharers(one)], view)
