@@ -312,8 +312,6 @@ export interface SessionState extends SessionFaults {
   readonly resolved?: ResolvedFields
   readonly bgpStatus: "Idle" | "Connect" | "Active" | "OpenSent" | "OpenConfirm" | "Established"
   readonly bfdStatus: "up" | "down" | "init" | "adminDown" | "N/A"
-  /** Set if the router has refused the short hold time. */
-  readonly refusesShortHold?: true
   /** When the session was established, in Unix milliseconds. Absent unless it is established now. */
   readonly establishedSinceMs?: number
 }

@@ -30,8 +30,11 @@ export const ipv6Option = {
   minimumHopCount: 73,
 } as const
 export const tcpOption = {
+  info: 11,
   md5Signature: 14,
+  thinLinearTimeouts: 16,
   userTimeout: 18,
+  maxRetransmitMs: 44,
 } as const
 export const messageFlag = { doNotWait: 0x40, noSignal: 0x4000 } as const
 export const socketProtocol = { icmpv6: 58 } as const

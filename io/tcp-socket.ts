@@ -6,6 +6,7 @@ import { syscallSuccess, type SyscallResult, syscallError } from "./outcome.ts"
 import { closeDescriptor, getInterfaceIndex, listen, socket } from "./system-calls.ts"
 import { explainConnectTimeout, readTcpCounters } from "./tcp-counters.ts"
 import { bindSocket, setIntegerOption, setTcpMd5Key, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
+import { hastenRetransmits, readUnackedMs } from "./tcp-retransmits.ts"
 
 /** The remote end and the options of an outbound TCP connection. */
 export interface TcpDestination extends TcpOptions {
@@ -24,6 +25,7 @@ export interface PreparedTcp {
   readonly host: string
   /** Returns the likely cause of a connection timeout, if one is known. */
   readonly explain: () => string | undefined
+  readonly getRetransmits: typeof getRetransmits
 }
 
 /** Creates a TCP socket with the options that must be set before connecting. Node's own event loop then handles the socket. */
@@ -48,6 +50,7 @@ export function prepareTcp(target: TcpDestination): SyscallResult<PreparedTcp> {
       socket: new net.Socket({ fd, readable: true, writable: true, allowHalfOpen: true }),
       host: withZone(host.value, target.device),
       explain: () => explainConnectTimeout(securityOptions, before, readTcpCounters()),
+      getRetransmits,
     },
   }
 }
@@ -86,6 +89,7 @@ export interface KeyedListener {
   readonly setKey: (peer: string, password: string | undefined) => SyscallResult<void>
   /** Enables TTL security (RFC 5082) on an accepted connection. It applies only to segments after the TCP handshake. */
   readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => SyscallResult<void>
+  readonly getRetransmits: typeof getRetransmits
 }
 
 interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl" | "userTimeoutMs"> {
@@ -115,7 +119,7 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<K
       const port = local === null || typeof local === "string" ? options.port : local.port
       const setKey: KeyedListener["setKey"] = (peer, password = "") =>
         isOpen ? setTcpMd5Key(fd, peer, password) : syscallError("cannot set a TCP MD5 password", errno.badDescriptor)
-      resolve({ ok: true, value: { port, server, setKey, setMinimumTtl } })
+      resolve({ ok: true, value: { port, server, setKey, setMinimumTtl, getRetransmits } })
     })
   })
 }
@@ -125,6 +129,12 @@ function setMinimumTtl(socket: net.Socket, minimumTtl: number): SyscallResult<vo
   if (fd === undefined) return syscallError("cannot set the minimum TTL of a TCP socket", errno.badDescriptor)
   return setTcpOptions(fd, { minimumTtl }, socket.localAddress ?? "")
 }
+
+/** Each call reads the descriptor anew, because the number of a closed socket may belong to another. */
+const getRetransmits = (socket: net.Socket) => ({
+  hasten: (maxPauseMs: number): void => hastenRetransmits(getDescriptor(socket) ?? -1, maxPauseMs),
+  readUnackedMs: (): number => readUnackedMs(getDescriptor(socket) ?? -1),
+})
 
 /** Returns a socket's descriptor from Node's private handle. There is no public API for it. */
 function getDescriptor(socket: net.Socket): number | undefined {

@@ -36,6 +36,7 @@ function renderBirdConfig(lab: LabLayout, bfdMs: number | undefined, over: Sessi
   local ${lab.router[over]} as ${routerAsn};
   neighbor ${node[over]} as ${nodeAsn};
   passive on;
+  hold time 9;
   error wait time 1, 5;
   bfd ${bfdMs === undefined ? "off" : "on"};
   graceful restart aware;

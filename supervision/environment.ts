@@ -162,4 +162,13 @@ export interface TcpConnection {
   resume?(): void
   /** From now on, makes the kernel drop TCP segments whose TTL or hop limit is below `minimumTtl`. Absent if unsupported. */
   readonly setMinimumTtl?: (minimumTtl: number) => NetworkResult<void>
+  /** Absent if unsupported. */
+  readonly retransmits?: TcpRetransmits
+}
+/** Access to the kernel's retransmissions on one connection. */
+export interface TcpRetransmits {
+  /** Shortens the pauses between retransmissions, as far as the kernel can. */
+  hasten(maxPauseMs: number): void
+  /** Returns the time since the peer's last acknowledgment, or 0 if it owes none. */
+  readUnackedMs(): number
 }

@@ -8,6 +8,7 @@ import type {
   TcpHandlers,
   TcpListenOptions,
   TcpListener,
+  TcpRetransmits,
   TcpTarget,
 } from "./environment.ts"
 import { err, ok, type Result } from "../common/result.ts"
@@ -19,6 +20,7 @@ interface PreparedTcp {
   readonly host?: string
   /** Returns the likely cause of a connection timeout, if one is known. */
   readonly explain?: () => string | undefined
+  readonly getRetransmits?: (socket: net.Socket) => TcpRetransmits
 }
 export type TcpSocketFactory = (to: TcpTarget) => Result<PreparedTcp, NetworkError>
 
@@ -83,14 +85,14 @@ function fail({ message, code }: NetworkError): never {
 }
 
 function startConnection(
-  { socket, explain }: PreparedTcp,
+  { socket, explain, getRetransmits }: PreparedTcp,
   to: TcpTarget,
   callbacks: TcpHandlers,
   connect: () => void,
   remote: IpAndPort = { address: to.address, port: to.port },
 ): TcpConnection {
   socket.setNoDelay(true)
-  const connection = wrapSocket(socket, remote)
+  const connection = wrapSocket(socket, remote, getRetransmits && { retransmits: getRetransmits(socket) })
   const timeout = setTimeout(() => {
     const cause = explain?.()
     const silence = `no answer from ${to.address} port ${to.port} within ${to.timeoutMs} ms`
@@ -115,6 +117,7 @@ interface PreparedListener {
   readonly port: number
   readonly setKey: NonNullable<TcpListener["setKey"]>
   readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<PreparedListener["setKey"]>
+  readonly getRetransmits: (socket: net.Socket) => TcpRetransmits
 }
 type TcpServerFactory = (options: TcpListenOptions) => Promise<Result<PreparedListener, NetworkError>>
 
@@ -126,40 +129,31 @@ export const createTcpListenFunction =
     if (validationError !== undefined) return err(validationError)
     const prepared = await prepare(options)
     if (!prepared.ok) return prepared
-    const { server, port, setKey, setMinimumTtl } = prepared.value
+    const { server, port, setKey, setMinimumTtl, getRetransmits } = prepared.value
     server.on("connection", (socket) =>
-      acceptConnection(socket, callbacks, (minimumTtl) => setMinimumTtl(socket, minimumTtl)),
+      acceptConnection(socket, callbacks, {
+        setMinimumTtl: (minimumTtl) => setMinimumTtl(socket, minimumTtl),
+        retransmits: getRetransmits(socket),
+      }),
     )
     server.on("error", (error) => callbacks.error(toNetworkError(error)))
     return ok({ local: { address: options.address, port }, setKey, close: () => void server.close() })
   }
 
-function acceptConnection(
-  socket: net.Socket,
-  callbacks: ListenHandlers,
-  setMinimumTtl?: NonNullable<TcpConnection["setMinimumTtl"]>,
-): void {
+/** The parts of a connection that need socket options. */
+type TcpExtras = Pick<TcpConnection, "setMinimumTtl" | "retransmits">
+
+function acceptConnection(socket: net.Socket, callbacks: ListenHandlers, extras?: TcpExtras): void {
   const remote = toIpAndPort(socket.remoteAddress?.split("%")[0], socket.remotePort)
   // The peer has already disconnected.
   if (remote === undefined) return void socket.destroy()
-  const connection = wrapSocket(socket, remote)
+  const connection = wrapSocket(socket, remote, extras)
   // Reading `local` caches the local address, which is no longer available once the socket has closed.
   void connection.local
-  const handlers = callbacks.connection(
-    setMinimumTtl === undefined ? connection : addMinimumTtl(connection, setMinimumTtl),
-  )
+  const handlers = callbacks.connection(connection)
   forwardEvents(socket, handlers)
   handlers.opened()
 }
-
-/**
- * Adds the method `setMinimumTtl` to a TCP connection. The result uses the connection as its prototype, because copying the
- * connection would turn its getters into fixed values.
- */
-const addMinimumTtl = (
-  connection: TcpConnection,
-  setMinimumTtl: NonNullable<TcpConnection["setMinimumTtl"]>,
-): TcpConnection => Object.assign(Object.create(connection) as TcpConnection, { setMinimumTtl })
 
 /** Linux's default limit. Other nodes' probes could fill Node's default of 511 within a minute while a speaker hangs. */
 const backlog = 4096
@@ -191,10 +185,11 @@ export const listenTcp: SocketApi["listenTcp"] = (options, callbacks) =>
     }
   })
 
-function wrapSocket(socket: net.Socket, remote: IpAndPort): TcpConnection {
+function wrapSocket(socket: net.Socket, remote: IpAndPort, extras?: TcpExtras): TcpConnection {
   let local: IpAndPort | undefined
   let zone: string | undefined
   return {
+    ...extras,
     // Cache the local address and port. Node clears them when the socket closes, but a closed BGP session still reports them.
     get local() {
       if (local !== undefined) return local

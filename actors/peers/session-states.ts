@@ -35,7 +35,7 @@ export function buildSessionStates(
 ): SessionStates {
   const byName = new Map(reports.map((report) => [report.name, report]))
   return new Map(
-    peers.map(({ name, session: { address, vrf }, resolved, refusesShortHold }) => {
+    peers.map(({ name, session: { address, vrf }, resolved }) => {
       const { state = "idle", sinceMs, lastError, failure, blockedFamilies, bfd: reportedBfd } = byName.get(name) ?? {}
 
       const path = bfdSessions?.get(name)
@@ -54,7 +54,6 @@ export function buildSessionStates(
         failure,
         blockedFamilies,
         restartRisk: byName.get(name)?.restartRisk,
-        refusesShortHold,
       })
       return [name, status] as const
     }),

@@ -18,8 +18,6 @@ export function selectDesiredPeers(
   { peers, labels, isDrained, hasOtherNodes }: Omit<BgpSettings, "configured">,
   nodeName: string,
   secrets: PasswordReader = "speaker",
-  /** The routers that have refused the short hold time, by `formatRouter`. */
-  refusals: ReadonlySet<string> = new Set(),
 ): PeerList {
   return (
     peers
@@ -33,7 +31,6 @@ export function selectDesiredPeers(
           session: buildSessionSettings(peer.session, nodeName),
           isDrained: isDrained || undefined,
           prefersShortHold: (hasOtherNodes && mayShortenHold(peer)) || undefined,
-          refusesShortHold: refusals.has(formatRouter(peer)) || undefined,
           hasBfd: peer.bfd && true,
           frr: peer.frr,
           from: peer.from,
@@ -43,16 +40,8 @@ export function selectDesiredPeers(
   )
 }
 
-export const mayShortenHold = ({ session, bfd, frr }: Peer): boolean =>
+const mayShortenHold = ({ session, bfd, frr }: Peer): boolean =>
   session.hasDefaultTimers === true && bfd === undefined && frr === undefined
-
-/** One BGPPeer can stand for several routers, and one address for several programs. */
-export interface Router {
-  readonly name: string
-  readonly session: Pick<PeerSession, "address" | "vrf">
-}
-
-export const formatRouter = ({ name, session: { address, vrf = "" } }: Router): string => `${name} ${address}%${vrf}`
 
 /** Returns the session settings with the password in plain text. */
 function buildSessionSettings({ password, ...settings }: PeerSession, nodeName: string): BgpPeerSettings {

@@ -33,7 +33,7 @@ export interface CollisionTimer {
 
 /** Creates the session for a colliding inbound connection, in the Active state. */
 export const createCollidingSession = (
-  { config, wasEstablished, shortHold }: BgpSession,
+  { config, wasEstablished, refusesShortHold }: BgpSession,
   inboundConnectionId: number,
 ): CollidingBgpSession => ({
   session: {
@@ -41,7 +41,7 @@ export const createCollidingSession = (
     isStarted: true,
     wasEstablished,
     state: "active",
-    ...(shortHold && { shortHold }),
+    ...(refusesShortHold && { refusesShortHold }),
   },
   connectionId: inboundConnectionId,
 })

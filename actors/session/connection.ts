@@ -12,7 +12,13 @@ import {
 import type { BgpEvent } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
-import type { TcpConnection, TcpHandlers, TcpTarget, Environment } from "../../supervision/environment.ts"
+import type {
+  TcpConnection,
+  TcpHandlers,
+  TcpRetransmits,
+  TcpTarget,
+  Environment,
+} from "../../supervision/environment.ts"
 import type { MessageCounters } from "./counters.ts"
 import type { InboundConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
@@ -26,6 +32,7 @@ export interface BgpConnection {
   /** The local address and port of the connection. */
   readonly localEnd: IpAndPort | undefined
   readonly remoteEnd: IpAndPort
+  readonly retransmits: TcpRetransmits | undefined
   /** Reads the interface that has the local address. Undefined if there is none. */
   readLink(): LocalLink | undefined
   send(message: OutgoingMessage): boolean
@@ -250,6 +257,7 @@ function createConnection(
       return isConnected ? tcp.local : undefined
     },
     remoteEnd: tcp.remote,
+    retransmits: tcp.retransmits,
     readLink,
 
     send(message) {

@@ -18,12 +18,11 @@ import { buildRibOutContext } from "./routes.ts"
 export function stepSession(state: PeerState, event: BgpEvent, context: PeerContext): PeerState {
   if (state.session === undefined) return state
   const [session, effects] = stepBgp(state.session, event, context.environment.random.u32())
-  const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
   const next = effects.reduce<PeerState>((current, effect) => performEffect(current, effect, context), {
     ...state,
     session,
-    opens,
   })
+  if (event.kind === "open") return { ...next, opens: { ...next.opens, received: listCapabilities(event.open) } }
   const violation =
     event.kind === "update" && event.update !== undefined ? importPeerUpdate(next, event.update, context) : undefined
   return violation === undefined ? next : stopForPrefixLimit(violation.familyOverPrefixLimit, next, context)
@@ -43,7 +42,7 @@ const bfdUpRetryMs = 3_000
 export function performEffect(state: PeerState, effect: BgpEffect, context: PeerContext): PeerState {
   switch (effect.kind) {
     case "connect":
-      return connect(state, context)
+      return connect(state, effect.timeoutMs, context)
     case "send":
       getConnection(state)?.send(effect.message)
       return effect.message.kind === "open" ? { ...state, opens: { offered: listCapabilities(effect.message) } } : state
@@ -69,12 +68,12 @@ export function performEffect(state: PeerState, effect: BgpEffect, context: Peer
   }
 }
 
-function connect(state: PeerState, context: PeerContext): PeerState {
+function connect(state: PeerState, timeoutMs: number | undefined, context: PeerContext): PeerState {
   if (state.target === undefined) return state
   const id = state.connections + 1
   const connection = openConnection(
     context.environment,
-    state.target,
+    { ...state.target, timeoutMs: timeoutMs ?? state.target.timeoutMs },
     getConnectionOptions(state),
     createConnectionHandlers(id, context),
   )
@@ -103,13 +102,19 @@ function onStateChanged(
   effect: Extract<BgpEffect, { kind: "state-changed" }>,
   context: PeerContext,
 ): PeerState {
-  if (state.desired !== undefined) logStateChange(context.log, state.desired, effect)
   const sinceMs = context.environment.clock.wallMs()
   const ups = state.ups + Number(effect.to === "established")
   const downs = state.downs + Number(effect.from === "established")
   const lostMs = effect.from === "established" ? sinceMs : state.lostMs
   const lastNotification = extractLastNotification(effect.reason, sinceMs) ?? state.lastNotification
   const next = withLastError(omitUndefined({ ...state, sinceMs, ups, downs, lostMs, lastNotification }), effect.reason)
+  // A minute of quick attempts would fill the log with one line.
+  const isRepeat =
+    state.session?.quickTries !== undefined &&
+    effect.reason !== undefined &&
+    effect.from !== "established" &&
+    next.lastError === state.lastError
+  if (state.desired !== undefined && !isRepeat) logStateChange(context.log, state.desired, effect)
   if (effect.to === "established") return establish(next, context)
   if (effect.from !== "established") return next
   if (state.desired !== undefined && state.ribOut?.pending !== undefined && next.failure !== undefined) {
@@ -131,11 +136,17 @@ function withLastError(state: PeerState, reason: SessionDownReason | undefined):
   return { ...state, failure, lastError: state.cause === undefined ? text : `${text}; before that: ${state.cause}` }
 }
 
+/** Linux ends a connection after this many vain attempts to send without a route (`tcp_retries2`). They must fill the hold time. */
+const kernelRetries = 15
+
 function establish(state: PeerState, context: PeerContext): PeerState {
   const { desired, session } = state
   const local = getConnection(state)?.local
   const negotiated = session?.negotiated
   if (local === undefined || negotiated === undefined || desired === undefined) return state
+  // With TCP's doubling pauses, the router's hold timer would expire long after a fault has ended.
+  if (negotiated.holdSeconds > 0)
+    getConnection(state)?.retransmits?.hasten((negotiated.holdSeconds * 1000) / kernelRetries)
   const routeContext = buildRibOutContext(desired.session, { local, link: readLink(state, context) }, negotiated)
   if (needsInterfaceAddress(desired.session, local))
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })

@@ -3,7 +3,13 @@ import { isDeepStrictEqual } from "node:util"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { createCease, type BgpNotification } from "../../protocols/bgp/notification.ts"
 import { emptyRejectionCounts } from "../../protocols/bgp/rib-in.ts"
-import { type BgpEvent, type BgpSession, createBgpSession, type SessionConfig } from "../../protocols/bgp/session.ts"
+import {
+  type BgpEvent,
+  type BgpSession,
+  type BgpTimer,
+  createBgpSession,
+  type SessionConfig,
+} from "../../protocols/bgp/session.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import { createMessageCounters } from "./counters.ts"
 import type { DesiredBgpPeer } from "./messages.ts"
@@ -11,7 +17,7 @@ import { selectCapabilities } from "./offer.ts"
 import { bfdChangeToBgpEvents } from "./path.ts"
 import { advertiseRoutes, recheckNextHops, handleRouteRefresh, flushUpdates } from "./peer-effects.ts"
 import { requestRouteRefresh, publishImportedRoutes } from "./peer-imports.ts"
-import type { PeerConfig, PeerContext, PeerMessage, PeerState } from "./peer-state.ts"
+import { getConnection, type PeerConfig, type PeerContext, type PeerMessage, type PeerState } from "./peer-state.ts"
 import { buildSessionReport } from "./report.ts"
 import { buildRoutesReport } from "./routes-report.ts"
 import { tagGracefulShutdown, findDrainingRoutes } from "./routes.ts"
@@ -87,7 +93,7 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     case "second-timer":
       return dispatchCollidingEvent(state, { kind: `${message.timer}-timer` }, context)
     case "timer":
-      return dispatchEvent(state, { kind: `${message.timer}-timer` }, context)
+      return dispatchEvent(state, toTimerEvent(message.timer, state), context)
     case "received":
       state.open.get(message.connection)?.acknowledge()
       return message.events.reduce((next, event) => dispatchReceived(next, message.connection, event, context), state)
@@ -103,6 +109,11 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
       return flushUpdates(state, context)
   }
 }
+
+const toTimerEvent = (timer: BgpTimer, state: PeerState): BgpEvent =>
+  timer === "keepalive"
+    ? { kind: "keepalive-timer", unackedMs: getConnection(state)?.retransmits?.readUnackedMs() ?? 0 }
+    : { kind: `${timer}-timer` }
 
 /** Passes a received BGP event to its connection's state machine. Drops the event if that connection has closed. */
 function dispatchReceived(state: PeerState, connection: number, event: BgpEvent, context: PeerContext): PeerState {
@@ -147,9 +158,8 @@ function configure(state: PeerState, peer: DesiredBgpPeer, context: PeerContext)
 }
 
 /** Tells the session what its next OPEN depends on. */
-function prepareOpen(session: BgpSession, { prefersShortHold, refusesShortHold, hasBfd }: DesiredBgpPeer): BgpSession {
-  const config = omitUndefined<SessionConfig>({ ...session.config, prefersShortHold, hasBfd })
-  return { ...session, config, ...(refusesShortHold && session.shortHold !== "accepted" && { shortHold: "refused" }) }
+function prepareOpen(session: BgpSession, { prefersShortHold, hasBfd }: DesiredBgpPeer): BgpSession {
+  return { ...session, config: omitUndefined<SessionConfig>({ ...session.config, prefersShortHold, hasBfd }) }
 }
 
 /**

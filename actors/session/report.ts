@@ -3,7 +3,7 @@ import { describeNotification } from "../../protocols/bgp/notification.ts"
 import { getCapabilityCode } from "../../protocols/bgp/capability.ts"
 import { describeCapability } from "../../protocols/bgp/capability-text.ts"
 import type { OpenMessage } from "../../protocols/bgp/open.ts"
-import { getKeepaliveSeconds, isShortHoldRefused, type BgpSession } from "../../protocols/bgp/session.ts"
+import { getKeepaliveSeconds, type BgpSession } from "../../protocols/bgp/session.ts"
 import type { SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { BlockedFamily } from "../../protocols/bgp/failure.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -49,7 +49,6 @@ export function buildSessionReport(state: PeerState, desired: DesiredBgpPeer): B
     downs: state.downs,
     ...state.opens,
     reducedOffer: session?.fallback && true,
-    shortHold: session && isShortHoldRefused(session) ? (session.shortHold as "refused" | "doubted") : undefined,
     negotiated: buildNegotiatedReport(session),
     transport: buildTransportReport(desired.session, connection?.localEnd, connection?.remoteEnd),
     imported: desired.session.import && buildImportReport(desired.session.import, state.importing, state.rejected),
@@ -99,6 +98,7 @@ function buildNegotiatedReport(session: BgpSession | undefined): NegotiatedRepor
     peerASN,
     peerRouterId: peerIdentifier,
     holdSeconds,
+    holdCause: holdSeconds === session.proposed?.holdSeconds ? session.proposed.cause : "router",
     keepaliveSeconds: getKeepaliveSeconds(session),
     families,
     fourOctetAs: fourOctet,

@@ -1,6 +1,6 @@
 import { type BgpCapability, getCapabilityCode } from "./capability.ts"
 import { type AfiSafi, afiSafiToFamily } from "./family.ts"
-import { afi, capabilityNames } from "./iana.ts"
+import { afi, capabilityCode, capabilityNames } from "./iana.ts"
 
 /** Describes a capability, such as `multiprotocol: IPv6 unicast`. An unsupported one shows its registered name or number. */
 export function describeCapability(capability: BgpCapability): string {
@@ -34,7 +34,7 @@ function describeValue(capability: BgpCapability): string {
     case "four-octet-as":
       return `AS ${capability.asn}`
     case "unknown":
-      return capability.code === hostName ? decodeHostName(capability.value) : ""
+      return capability.code === capabilityCode.hostName ? decodeHostName(capability.value) : ""
     case "route-refresh":
     case "enhanced-route-refresh":
     case "extended-message":
@@ -48,12 +48,7 @@ function describeFamily(number: AfiSafi): string {
   return family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast"
 }
 
-/**
- * The code of the hostname capability (draft-walton-bgp-hostname-capability), which FRR, BIRD and GoBGP send. Its value is the
- * host name and the domain name, each after a length octet.
- */
-const hostName = 73
-
+/** The value has the host name and the domain name, each after a length octet (draft-walton-bgp-hostname-capability). */
 function decodeHostName(value: Uint8Array): string {
   const length = value[0] ?? 0
   const bytes = value.subarray(1, 1 + length)

@@ -14,6 +14,7 @@ export const capabilityCode = {
   gracefulRestart: 64,
   fourOctetAs: 65,
   enhancedRouteRefresh: 70,
+  hostName: 73,
 } as const
 
 /** Short forms of the capability names that IANA registers. */

@@ -1,4 +1,4 @@
-import { shortHoldSeconds } from "../../../protocols/bgp/short-hold.ts"
+import { type HoldCause, shortHoldSeconds } from "../../../protocols/bgp/short-hold.ts"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import type { BfdSessionReport } from "../../../actors/bfd/messages.ts"
 import type {
@@ -39,7 +39,7 @@ const monitorsPeer = (bfd: BfdSessionReport, { address, transport }: BgpSessionR
 
 /** Formats a table of sessions, followed by their last errors. */
 export function describeSessions(sessions: readonly SessionView[], localMs: number): string {
-  const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "LOST", "PREFIXES", "BFD"]
+  const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "LOST", "PREFIXES", "BFD", "HOLD TIME"]
   const rows = sessions.map(({ node, session, bfd, nowMs = localMs }) => [
     node,
     session.name,
@@ -49,6 +49,7 @@ export function describeSessions(sessions: readonly SessionView[], localMs: numb
     session.downs === 0 ? "-" : `${session.downs}x`,
     `${session.prefixesSent} of ${session.prefixesDesired}`,
     session.bfd ?? (bfd.map(({ state }) => state).join() || "-"),
+    session.negotiated === undefined ? "-" : `${session.negotiated.holdSeconds}s${explainHold(session.negotiated)}`,
   ])
 
   const errors = sessions.flatMap((view) => {
@@ -62,16 +63,26 @@ export function describeSessions(sessions: readonly SessionView[], localMs: numb
   return [formatTable([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
 }
 
-/** Lists what the speaker does to keep the session with this router. */
-const describeShortHold = (answer: NonNullable<BgpSessionReport["shortHold"]>): string =>
-  `refused ${answer === "refused" ? "" : "an OPEN with "}a hold time of ${shortHoldSeconds} s, so it is offered 90 s, and keeps a dead node's routes that long`
+const holdTexts: Readonly<Record<HoldCause, string>> = {
+  configured: "set in the BGPPeer",
+  router: "set by the router",
+  forgiving: "the router recovers quickly",
+  unforgiving: "the router may recover slowly",
+  refused: `the router refused ${shortHoldSeconds}s`,
+  bfd: "BFD finds a dead node",
+  alone: "no other node has a BGPPeer",
+}
+
+const explainHold = ({ holdCause }: NegotiatedReport): string => (holdCause ? ` (${holdTexts[holdCause]})` : "")
 
 /** Names the routers that have refused the short hold time, each once. */
 export function listHoldNotes(statuses: readonly SpeakerStatus[]): readonly string[] {
   const notes = statuses.flatMap(({ node, sessions }) =>
-    sessions.flatMap(({ name, shortHold }) =>
-      shortHold ? { node, text: `BGPPeer ${name} ${describeShortHold(shortHold)}` } : [],
-    ),
+    sessions.flatMap(({ name, negotiated }) => {
+      if (negotiated?.holdCause !== "refused") return []
+      const text = `BGPPeer ${name} refused a hold time of ${shortHoldSeconds} s, so it is offered ${negotiated.holdSeconds} s, and keeps a dead node's routes that long`
+      return { node, text }
+    }),
   )
   return Array.from(
     Map.groupBy(notes, ({ text }) => text),
@@ -79,13 +90,9 @@ export function listHoldNotes(statuses: readonly SpeakerStatus[]): readonly stri
   )
 }
 
-const listWorkarounds = ({
-  node,
-  session: { name, reducedOffer, shortHold, malformedMessages },
-  bfd,
-}: SessionView): string[] => [
+/** Lists what the speaker does to keep the session with this router. */
+const listWorkarounds = ({ node, session: { name, reducedOffer, malformedMessages }, bfd }: SessionView): string[] => [
   ...(reducedOffer ? ["the peer refused an OPEN, so this node offers fewer capabilities"] : []),
-  ...(shortHold ? [`the peer ${describeShortHold(shortHold)}`] : []),
   ...(malformedMessages ? [`skipped ${pluralize(malformedMessages, "malformed message")} from the peer`] : []),
   ...(bfd.some(({ refusesEcho }) => refusesEcho) ? [describeRefusedEcho(node, name)] : []),
 ]
@@ -162,7 +169,7 @@ function describeNegotiated(negotiated: NegotiatedReport): string[][] {
   const timers =
     holdSeconds === 0
       ? "KEEPALIVE messages are off because the hold time is 0"
-      : `hold ${holdSeconds} s, KEEPALIVE every ${round(keepaliveSeconds)} s`
+      : `hold ${holdSeconds} s${explainHold(negotiated)}, KEEPALIVE every ${round(keepaliveSeconds)} s`
   return [
     ["timers", timers],
     ["families", families.map(formatFamily).join(", ") || "none in common"],

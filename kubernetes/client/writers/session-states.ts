@@ -6,22 +6,17 @@ import { apiGroup } from "../../../common/api-group.ts"
 import type { DesiredSessionStates, SessionState } from "../../../config/cluster-api.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { ok } from "../../../common/result.ts"
-import type { ApiClient } from "../connection/api-client.ts"
 import { sessionStateCollection } from "../connection/collections.ts"
 import { isNotFound } from "../connection/failure.ts"
 import type { Informer } from "../watch/informer.ts"
-import { asString, type JsonObject, getObjectAt } from "../../../common/json.ts"
+import { type JsonObject, getObjectAt } from "../../../common/json.ts"
 import { getUid, getResourceVersion } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { pickReconciledFields, reconcileOwnedObject, type SendRequest, type WriterContext } from "./writer.ts"
 import type { ApiObject } from "../../objects.ts"
-import { mergePatch, requestList } from "../connection/requests.ts"
+import { mergePatch } from "../connection/requests.ts"
 
-const labelNames = {
-  node: `${apiGroup}/node`,
-  peer: `${apiGroup}/peer`,
-  refusal: `${apiGroup}/refuses-short-hold`,
-} as const
+const labelNames = { node: `${apiGroup}/node`, peer: `${apiGroup}/peer` } as const
 // Retry interval while the CRD is not installed.
 const crdRetryMs = 90_000
 
@@ -41,14 +36,7 @@ export function createSessionStateWriter(context: WriterContext) {
     const found = [...sessions].find(([peer]) => buildObjectName(nodeName, peer) === name)
     if (found === undefined) return remove(name, signal)
     const [peer, session] = found
-    const hasLabel = informer.values.get(`${namespace}/${name}`)?.metadata?.labels?.[labelNames.refusal] !== undefined
-    const labels = {
-      [labelNames.node]: toLabelValue(nodeName),
-      [labelNames.peer]: toLabelValue(peer),
-      ...((session.refusesShortHold || hasLabel) && {
-        [labelNames.refusal]: String(session.refusesShortHold ?? false),
-      }),
-    }
+    const labels = { [labelNames.node]: toLabelValue(nodeName), [labelNames.peer]: toLabelValue(peer) }
     const writeStatus = (object: ApiObject, send: SendRequest) =>
       replaceStatus(name, buildStatus(nodeName, peer, session), object, send)
     return reconcileOwnedObject(context, { collection, name, labels, spec: {}, writeStatus }, signal)
@@ -110,19 +98,6 @@ export function createSessionStateWriter(context: WriterContext) {
       reconciler.forget()
     },
   }
-}
-
-/**
- * Lists the routers that have refused the short hold time to any node. A BGPSessionState goes with its Pod, so a new speaker
- * learns this from the others. Returns none after a failure, or after a second.
- */
-export async function listHoldRefusals(cluster: Pick<ApiClient, "request">, namespace: string) {
-  const collection = { ...sessionStateCollection(namespace), labelSelector: `${labelNames.refusal}=true` }
-  const listed = await requestList(cluster, collection, { signal: AbortSignal.timeout(1_000) })
-  return (listed.ok ? listed.value.items : []).map((object) => {
-    const { peerName, peer, vrf } = getObjectAt(object, "status")
-    return { name: asString(peerName), session: { address: asString(peer), vrf: asString(vrf) } }
-  })
 }
 
 const getNameFromKey = (key: string): string => key.slice(key.indexOf("/") + 1)

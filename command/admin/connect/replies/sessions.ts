@@ -1,3 +1,4 @@
+import { holdCauses } from "../../../../protocols/bgp/short-hold.ts"
 import type { BfdSessionReport } from "../../../../actors/bfd/messages.ts"
 import type { PeersStatus } from "../../../../actors/peers/messages.ts"
 import type { BgpSessionReport, RoutesReport } from "../../../../actors/session/messages.ts"
@@ -53,11 +54,11 @@ const bgpSession = {
   "offered?": capabilities,
   "received?": capabilities,
   "reducedOffer?": "boolean",
-  "shortHold?": oneOf("refused", "doubted"),
   "negotiated?": {
     peerASN: "number",
     peerRouterId: "string",
     holdSeconds: "number",
+    "holdCause?": oneOf(...holdCauses),
     keepaliveSeconds: "number",
     families: [family],
     fourOctetAs: "boolean",

@@ -225,7 +225,7 @@ function listBehaviorChanges(input: BehaviorCheckInput, startsExcluding: boolean
       impact: "different",
       kind: "BGPPeer",
       names: selectNames(peers, ({ spec }) => isShortened(spec)),
-      text: `The default hold time changes from ${hadLongHold ? 180 : 90} s to ${shortHoldSeconds} s, so that the router drops a dead node's routes sooner. A network fault of 4 s or a failover of the router can then end the sessions, and a reset by the router is no longer graceful. To keep today's behavior, set holdTime to ${hadLongHold ? 180 : 90}s before you migrate.`,
+      text: `The default hold time changes from ${hadLongHold ? 180 : 90} s to ${shortHoldSeconds} s if the router is FRR or GoBGP, so that it drops a dead node's routes sooner. A network fault of 7 s or a failover of the router can then end the sessions, and a reset by the router is no longer graceful. Other routers are offered 90 s. To keep today's behavior, set holdTime to ${hadLongHold ? 180 : 90}s before you migrate.`,
     },
   ]
 }

@@ -11,6 +11,7 @@ import { expectCrashes } from "../../../support/crashes.ts"
 import { limitCpu } from "../../../support/limit-cpu.ts"
 import { birdRouter, frrRouter } from "../../../support/prerequisites.ts"
 import { isNightly, requires } from "../../../support/requires.ts"
+import { network } from "../../../support/session/network.ts"
 import { addLink, Bird, cleanUp, Frr, type Link } from "../../../support/session/routers.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
 import { until } from "../../../support/until.ts"
@@ -30,6 +31,7 @@ const buildPeer = ({ theirs }: Link, more: Partial<DesiredBgpPeer> = {}): Desire
     address: theirs,
     port: 179,
     holdSeconds: 90,
+    hasDefaultTimers: true,
     gracefulRestart: { seconds: 120 },
   },
   routes: [{ localPref: 100, communities: [], prefixes: [prefix] }],
@@ -37,10 +39,9 @@ const buildPeer = ({ theirs }: Link, more: Partial<DesiredBgpPeer> = {}): Desire
   ...more,
 })
 
-async function startRouter(t: ExecutionContext, name: string, extra = "") {
+async function startRouter(t: ExecutionContext, name: string, extra = "", holdSeconds = 9) {
   const link = addLink()
-  const router =
-    name === "FRR" ? new Frr(link, { ...asns, extra }) : new Bird(link, { ...asns, extra: "graceful restart aware;" })
+  const router = name === "FRR" ? new Frr(link, { ...asns, extra }) : new Bird(link, { ...asns, holdSeconds, extra })
   await router.start()
   t.teardown(() => router.stop())
   const hasRoute = () => router.route(prefix) !== ""
@@ -53,34 +54,71 @@ async function startRouter(t: ExecutionContext, name: string, extra = "") {
 }
 
 function connect(t: ExecutionContext, peer: DesiredBgpPeer, options?: Parameters<typeof startSpeaker>[0]) {
-  const speaker = startSpeaker(options)
+  const speaker = startSpeaker({ parts: { network }, ...options })
   t.teardown(() => speaker.system.stop())
   speaker.want(peer)
   return speaker
 }
 
-live("FRR with a minimum refuses one OPEN, and none once that is known", async (t) => {
-  const { link, router } = await startRouter(t, "FRR", "bgp minimum-holdtime 30")
-  const first = connect(t, buildPeer(link))
-  t.like(await first.reached("router", "established"), {
-    shortHold: "refused",
-    negotiated: { holdSeconds: 90, keepaliveSeconds: 30, restart: { notifications: true } },
-    messages: { received: { notifications: 1 } },
-  })
-  await first.system.stop()
-  // Until FRR has cleared the old session, it answers a new connection with a Cease.
-  await until(() => /BGP state = (Active|Connect)/.test(router.query("show bgp neighbors")), "the end of the session")
-  const next = connect(t, buildPeer(link, { refusesShortHold: true }))
-  t.like(await next.reached("router", "established"), {
-    shortHold: "refused",
-    messages: { received: { notifications: 0 } },
-  })
+/** Drops all of the router's packets, until the result is called. */
+function cut({ namespace }: Link): () => void {
+  const nft = (text: string) => void execFileSync("ip", ["netns", "exec", namespace, "/usr/sbin/nft", text])
+  const chains = ["input", "output"].map((hook) => `chain ${hook} { type filter hook ${hook} priority 0; drop; };`)
+  nft(`table ip cut { ${chains.join(" ")} }`)
+  return () => nft("delete table ip cut")
+}
+
+live(
+  "FRR with a minimum refuses one OPEN of each speaker, and keeps the route of the last one meanwhile",
+  async (t) => {
+    const { link, hasRoute, keepsRoute } = await startRouter(t, "FRR", "bgp minimum-holdtime 30")
+    const refused = {
+      negotiated: { holdSeconds: 90, holdCause: "refused", restart: { notifications: true } },
+      messages: { received: { notifications: 1 } },
+    }
+    const first = connect(t, buildPeer(link))
+    t.like(await first.reached("router", "established"), refused)
+    await until(hasRoute, "the route")
+    await first.system.stop()
+    const next = connect(t, buildPeer(link))
+    t.true(await keepsRoute(3_000))
+    t.like(await next.reached("router", "established"), { negotiated: refused.negotiated })
+  },
+)
+
+live("BIRD is offered 90 s, also if it sends its host name, and may choose less", async (t) => {
+  for (const [extra, theirs, holdSeconds, holdCause] of [
+    ["", 240, 90, "unforgiving"],
+    ["advertise hostname on;", 180, 90, "unforgiving"],
+    ["", 9, 9, "router"],
+  ] as const) {
+    const { link } = await startRouter(t, "BIRD", extra, theirs)
+    const report = await connect(t, buildPeer(link)).reached("router", "established")
+    t.like(report, { negotiated: { holdSeconds, holdCause, keepaliveSeconds: 1 } })
+    t.is(
+      report.received?.some(({ code }) => code === 73),
+      extra !== "",
+    )
+  }
+})
+
+live("the speaker notices that a cut-off router has given up, and returns after the repair", async (t) => {
+  const { link, hasRoute } = await startRouter(t, "BIRD", "", 3)
+  const speaker = connect(t, buildPeer(link), { config: {} })
+  await until(hasRoute, "the route")
+  const repair = cut(link)
+  await until(() => speaker.session("router")?.downs === 1, "the end of the session")
+  t.regex(JSON.stringify(speaker.lines), /the peer has acknowledged nothing for the hold time of 3 s/)
+  await until(() => /within 1000 ms/.test(speaker.session("router")?.lastError ?? ""), "a quick attempt")
+  repair()
+  await until(() => speaker.session("router")?.ups === 2 && hasRoute(), "the route's return")
 })
 
 live("a new node or BFDProfile restarts no session, and counts from the next OPEN", async (t) => {
   const { link, hasRoute } = await startRouter(t, "FRR")
   const { prefersShortHold: _, ...alone } = buildPeer(link)
   const speaker = connect(t, alone)
+  await speaker.reached("router", "established")
   await until(hasRoute, "the route")
   speaker.want(buildPeer(link, { routes: [] }))
   await until(() => !hasRoute(), "the withdrawal")
@@ -97,19 +135,16 @@ live("a new node or BFDProfile restarts no session, and counts from the next OPE
 })
 
 for (const name of isNightly ? ["BIRD", "FRR"] : []) {
-  live(`${name} drops a silent node's route despite graceful restart, but not in a fault of 2 s`, async (t) => {
+  live(`${name} drops a silent node's route despite graceful restart, but not in a fault of 4 s`, async (t) => {
     const { link, hasRoute, keepsRoute } = await startRouter(t, name)
     const speaker = connect(t, buildPeer(link))
     await until(hasRoute, "the route")
-    const nft = (text: string) => execFileSync("ip", ["netns", "exec", link.namespace, "/usr/sbin/nft", text])
-    const chains = ["input", "output"].map((hook) => `chain ${hook} { type filter hook ${hook} priority 0; drop; };`)
-    const cut = () => nft(`table ip cut { ${chains.join(" ")} }`)
-    cut()
-    await sleep(2_000)
-    nft("delete table ip cut")
+    const repair = cut(link)
+    await sleep(4_000)
+    repair()
     t.true(await keepsRoute(8_000))
     t.is(speaker.session("router")?.downs, 0)
-    cut()
+    cut(link)
     // With the usual hold time, or with the Notification bit, this takes 90 s or more.
     await until(() => !hasRoute(), "the end of the route", 30_000)
   })

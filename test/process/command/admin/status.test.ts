@@ -187,9 +187,9 @@ requires(linux)(
     const all = await troupeUntil(/established/, "status", "bgp")
     t.is(all.code, 2, "a session is down")
     const [head = "", ...lines] = all.out.trim().replaceAll(/ +/g, " ").split("\n")
-    t.is(head, "NODE PEER ADDRESS STATE SINCE LOST PREFIXES BFD")
-    t.regex(lines[0] ?? "", new RegExp(`^alpha refusing ${quoted}:9 \\S+ \\S+ - 0 of 1 -$`))
-    t.regex(lines[1] ?? "", new RegExp(`^alpha router ${quoted}:1790 established \\S+ 1x 1 of 1 -$`))
+    t.is(head, "NODE PEER ADDRESS STATE SINCE LOST PREFIXES BFD HOLD TIME")
+    t.regex(lines[0] ?? "", new RegExp(`^alpha refusing ${quoted}:9 \\S+ \\S+ - 0 of 1 - -$`))
+    t.regex(lines[1] ?? "", new RegExp(`^alpha router ${quoted}:1790 established \\S+ 1x 1 of 1 - \\d+s \\(set .*\\)$`))
     t.regex(lines[3] ?? "", /^refusing on alpha: failed to connect to /)
     t.is(lines[4], `router on alpha (resolved): ${down}`)
 
@@ -203,7 +203,7 @@ requires(linux)(
       /came up +2 times, lost once\n/,
       /last NOTIFICATION +received 20\S+: Cease\/Administrative Shutdown \("back in a minute"\) \(code 6, subcode 2\)\n/,
       /prefixes +1 wanted, 1 sent, 4 UPDATEs\n/,
-      /timers +hold 240 s, KEEPALIVE every 80 s\n/,
+      /timers +hold 240 s \(set in the BGPPeer\), KEEPALIVE every 80 s\n/,
       /families +IPv4 unicast\n/,
       /negotiated +4-octet AS yes, route refresh no, extended messages no, extended next hop no\n/,
       /graceful restart +disabled\n/,

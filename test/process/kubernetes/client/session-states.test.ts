@@ -7,10 +7,9 @@ import { type EmbeddedApi, startEmbeddedApi } from "../../../../lab/api-server/i
 import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { listHoldRefusals } from "../../../../kubernetes/client/writers/session-states.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { accelerated, kubeconfig, memoryLog, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
-import { eventually, until } from "../../../support/until.ts"
+import { until } from "../../../support/until.ts"
 
 const group = "troupe.dev/v1beta1"
 const kind = "BGPSessionState"
@@ -147,21 +146,4 @@ test("names that are too long for a label get their objects, which are found aga
   api.setDesiredSessionStates(desired(node, {}))
   api.setServiceStatuses({ kind: "bgp", nodeName: node, services: new Map() })
   await until(() => objects(server).length === 0 && listOthers().length === 1, "only the ConfigurationState is left")
-})
-
-test("a refusal of the short hold time can be read from any node's object", async (t) => {
-  const { server, client, pod } = await embeddedCluster(t)
-  pod("speaker-1")
-  const { api, cluster } = await client("speaker-1")
-  const read = () => listHoldRefusals(cluster, ours)
-  api.setDesiredSessionStates(
-    desired("node-1", { strict: { ...up, refusesShortHold: true }, other: { ...up, peer: "10.0.0.2" } }),
-  )
-  await until(() => summarize(server) === "node-1.other Established; node-1.strict Established", "both")
-  await eventually(t, async (t) =>
-    t.deepEqual(await read(), [{ name: "strict", session: { address: "10.0.0.1", vrf: "" } }]),
-  )
-  api.setDesiredSessionStates(desired("node-1", { strict: { ...down, peer: "10.0.0.3" } }))
-  await until(() => summarize(server) === "node-1.strict Active", "another router")
-  t.deepEqual(await read(), [])
 })

@@ -1,11 +1,23 @@
 import test from "ava"
-import { listHoldNotes } from "../../../../command/admin/status/bgp.ts"
+import { describeSessions, listHoldNotes, listSessionViews } from "../../../../command/admin/status/bgp.ts"
 import type { BGPPeerSpec } from "../../../../config/objects.ts"
+import type { HoldCause } from "../../../../protocols/bgp/short-hold.ts"
 import { node } from "../../../support/announcer/objects.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { sessionReport, speaker } from "../../../support/speaker/harness.ts"
 
 const spec = { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254" }
+const agreed = {
+  peerASN: 64501,
+  peerRouterId: "10.0.0.254",
+  keepaliveSeconds: 1,
+  families: ["ipv4"],
+  fourOctetAs: true,
+  extendedMessage: false,
+  extendedNextHop: false,
+  routeRefresh: "no",
+  gracefulRestart: false,
+} as const
 
 test("only a BGPPeer without timers and BFD prefers the short hold time, and only if another node has a BGPPeer", async (t) => {
   const harness = await speaker({ gossip: "off" })
@@ -33,31 +45,19 @@ test("only a BGPPeer without timers and BFD prefers the short hold time, and onl
   t.true(harness.peers()?.[0]?.prefersShortHold)
 })
 
-test("a refusal is kept for the BGP thread and the next speaker, and the status names it", async (t) => {
+test("the status gives each session's hold time with its cause, and a refusal gets a note", async (t) => {
   const harness = await speaker({ gossip: "off" })
   t.teardown(() => harness.system.stop())
-  await harness.bgpReport({ kind: "bgp-report", sessions: [sessionReport("router", { shortHold: "refused" })] })
-  await harness.pass(10_000)
-  t.true(harness.cluster.sessionStateSets.at(-1)?.sessions.get("router")?.refusesShortHold)
-  t.deepEqual(listHoldNotes([await harness.status()]), [
+  async function show(holdSeconds: number, holdCause: HoldCause) {
+    const negotiated = { ...agreed, holdSeconds, holdCause }
+    await harness.bgpReport({ kind: "bgp-report", sessions: [sessionReport("router", { negotiated })] })
+    const status = await harness.status()
+    return [describeSessions(listSessionViews(status), 0).split("  ").at(-1), ...listHoldNotes([status])]
+  }
+  t.deepEqual(await show(9, "router"), ["9s (set by the router)"])
+  t.deepEqual(await show(90, "unforgiving"), ["90s (the router may recover slowly)"])
+  t.deepEqual(await show(90, "refused"), [
+    "90s (the router refused 9s)",
     "charlie: BGPPeer router refused a hold time of 9 s, so it is offered 90 s, and keeps a dead node's routes that long",
   ])
-  await harness.bgpReport({ kind: "bgp-report", sessions: [] })
-  await harness.kill("/speaker/peers")
-  t.true(harness.peers()?.[0]?.refusesShortHold)
-
-  const next = await speaker({
-    gossip: "off",
-    listRefusals: async () => [{ name: "router", session: { address: "10.0.0.254" } }],
-  })
-  t.teardown(() => next.system.stop())
-  const first = next.bgp.flat().find((message) => message.kind === "peers-update")
-  t.true(first?.update.header?.[0]?.refusesShortHold)
-})
-
-test("a refusal does not count for another BGPPeer at the same address", async (t) => {
-  const listRefusals = async () => [{ name: "other-port", session: { address: "10.0.0.254" } }]
-  const harness = await speaker({ gossip: "off", listRefusals })
-  t.teardown(() => harness.system.stop())
-  t.like(harness.peers()?.[0], { name: "router", prefersShortHold: true, refusesShortHold: undefined })
 })
