@@ -99,6 +99,22 @@ async function hold(session: Session, testbed: Testbed): Promise<Outcome> {
   return works
 }
 
+/** Cuts the node off. The restart time outlasts the wait, so a route that goes was not kept. */
+async function deadNode(session: Session): Promise<Outcome> {
+  const { router, neighbor } = session
+  const [prefix] = prefixesOf(neighbor).stay
+  await agreed(session, ({ restart }) => restart?.notifications === false)
+  await arrives(session, "ipv4", () => true)
+  const rule = `ip saddr ${neighbor.ourAddress} drop`
+  inside(router.site, "/usr/sbin/nft", `table ip dead { chain input { type filter hook input priority 0; ${rule}; }; }`)
+  if (router.name === "GoBGP") {
+    await session.until("given up", () => /BGP state = (IDLE|ACTIVE)/.test(router.describe(neighbor)))
+    if (session.route(prefix) !== undefined) return { lacks: "peer keeps them for two minutes" }
+  }
+  await session.until("gone", () => session.route(prefix) === undefined)
+  return works
+}
+
 async function peerShutdownMessage(session: Session): Promise<Outcome> {
   await arrives(session, "ipv4", () => true)
   session.router.disable(session.neighbor, "closed for the night")
@@ -180,6 +196,12 @@ export const lifecycleFeatures: readonly Feature[] = [
     source: "RFC 4271 §6.5",
     variant: "hold",
     check: hold,
+  },
+  {
+    title: "a short hold time drops a dead node's routes despite graceful restart",
+    source: "",
+    variant: "dead",
+    check: deadNode,
   },
   {
     title: "the router ends the session with a text message",

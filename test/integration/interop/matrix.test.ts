@@ -7,7 +7,7 @@ import { cellsOf, type Cells, markdown } from "./matrix.ts"
 import { cleanUp } from "./network.ts"
 import { Testbed } from "./testbed.ts"
 
-const test = requires(birdRouter, frrRouter, gobgpRouter, openbgpdRouter).serial
+const test = requires(birdRouter, frrRouter, gobgpRouter, openbgpdRouter, "/usr/sbin/nft").serial
 anyTest.after.always(async () => {
   try {
     await testbed?.stop()

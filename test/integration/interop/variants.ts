@@ -33,6 +33,7 @@ export const variants = {
   passiveMd5: { ...plain, dials: true, listens: "only", password },
   collision: { ...plain, dials: true, listens: "too" },
   words: plain,
+  dead: { ...plain, gracefulRestart: true, holdSeconds: 3 },
   restart: { families: both, over: "ipv4", gracefulRestart: true },
 } as const satisfies Readonly<Record<string, Variant>>
 
@@ -89,6 +90,7 @@ function sessionOf({ site }: Router, one: Neighbor): BgpPeerSettings {
     address: one.theirAddress,
     port: 179,
     holdSeconds: 90,
+    hasDefaultTimers: one.variant === "dead" || undefined,
     families: one.families,
     routerId: `10.255.0.${one.index + 1}`,
     sourceAddress: unnumbered ? undefined : one.ourAddress,
@@ -127,4 +129,5 @@ export const desiredPeer = (router: Router, one: Neighbor, routes: readonly Rout
   name: keyOf(router, one),
   session: sessionOf(router, one),
   routes,
+  ...(one.variant === "dead" && { prefersShortHold: true }),
 })

@@ -235,7 +235,7 @@ test("no node answers or stands by for the address of a dual-stack Service whose
 
 test("a node in maintenance sends its usual AS path as soon as no other node is better", async (t) => {
   const [own = "", ...others] = names
-  const { speakers, change } = await ring("troupe", (cluster) => {
+  const three = await ring("troupe", (cluster) => {
     cluster.putEndpoints(endpointsOn("a", [own]))
     put(cluster, "a", families.IPv4(0))
     cluster.putNode(node(own, { departure: "maintenance", labels: { rack: "a" } }))
@@ -249,14 +249,15 @@ test("a node in maintenance sends its usual AS path as soon as no other node is 
     })
   })
   const getPrepend = () =>
-    speakers
+    three.speakers
       .get(own)
       ?.peers()?.[0]
       ?.routes.map(({ prepend }) => prepend)
   t.deepEqual(getPrepend(), [3])
-  for (const name of others) await change((cluster) => cluster.putNode(node(name, { departure: "shutting-down" })))
+  for (const name of others)
+    await three.change((cluster) => cluster.putNode(node(name, { departure: "shutting-down" })))
   t.deepEqual(getPrepend(), [undefined])
-  await change((cluster) => cluster.putNode(node(others[0] ?? "")))
+  await three.change((cluster) => cluster.putNode(node(others[0] ?? "")))
   t.deepEqual(getPrepend(), [3])
 })
 
