@@ -114,6 +114,40 @@ live("the speaker notices that a cut-off router has given up, and returns after 
   await until(() => speaker.session("router")?.ups === 2 && hasRoute(), "the route's return")
 })
 
+live("a frozen router keeps its session when its window closes, but a node's own firewall ends it", async (t) => {
+  const { link, router, hasRoute } = await startRouter(t, "BIRD", "", 3)
+  const peer = buildPeer(link)
+  const speaker = connect(t, peer)
+  await until(hasRoute, "the route")
+  router.signal("SIGSTOP")
+  t.teardown(() => router.signal("SIGCONT"))
+  // 500 kB, which is more than the router's receive buffer holds.
+  const communities = Array.from({ length: 250 }, (_, i) => `65000:${i}`)
+  const routes = Array.from({ length: 500 }, (_, med) => ({
+    localPref: 0,
+    med,
+    communities,
+    prefixes: [`10.0.${med >> 8}.${med & 255}/32`],
+  }))
+  speaker.want({ ...peer, routes })
+  const countKeepalives = () => speaker.session("router")?.messages?.sent.keepalives ?? 0
+  const before = countKeepalives()
+  await until(() => countKeepalives() >= before + 5, "more than the hold time")
+  t.like(speaker.session("router"), { state: "established", downs: 0 })
+
+  const second = await startRouter(t, "BIRD", "", 3)
+  const blocked = connect(t, buildPeer(second.link))
+  await blocked.reached("router", "established")
+  const table = `ip block${process.pid}`
+  const chains = Object.entries({ output: "daddr", input: "saddr" }).map(
+    ([hook, field]) =>
+      `chain ${hook} { type filter hook ${hook} priority 0; ip ${field} ${second.link.theirs} drop; };`,
+  )
+  execFileSync("/usr/sbin/nft", [`table ${table} { ${chains.join(" ")} }`])
+  t.teardown(() => void execFileSync("/usr/sbin/nft", [`delete table ${table}`]))
+  await until(() => JSON.stringify(blocked.lines).includes("acknowledged nothing"), "the end of the session")
+})
+
 live("a new node or BFDProfile restarts no session, and counts from the next OPEN", async (t) => {
   const { link, hasRoute } = await startRouter(t, "FRR")
   const { prefersShortHold: _, ...alone } = buildPeer(link)
