@@ -6,6 +6,7 @@ import { explainConnectTimeout, parseTcpExt } from "../../../io/tcp-counters.ts"
 import { listenTcpWithOptions, prepareTcp, type KeyedListener, type TcpDestination } from "../../../io/tcp-socket.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
+import { eventually } from "../../support/until.ts"
 
 const test = requires(linux)
 
@@ -234,4 +235,21 @@ test("unreadable counters give no explanation and no error", (t) => {
       ["B", 0],
     ],
   )
+})
+
+test.serial("a peer that has closed its window owes no acknowledgment", async (t) => {
+  const { port } = await listener(t, "127.0.0.1")
+  const prepared = prepareTcp({ address: "127.0.0.1", port })
+  if (!prepared.ok) throw new Error(prepared.error.message)
+  const { socket, host, getRetransmits } = prepared.value
+  t.teardown(() => socket.destroy())
+  // The listener reads nothing, and the buffers of both ends hold less than this.
+  socket.connect({ host, port }).write(new Uint8Array(32 << 20))
+
+  const { readUnackedMs } = getRetransmits(socket)
+  await eventually(t, async (t) => {
+    const samples = []
+    while (samples.length < 3) samples.push(await sleep(50).then(readUnackedMs))
+    t.deepEqual([samples, socket.writableLength > 0], [[0, 0, 0], true])
+  })
 })
