@@ -9,7 +9,7 @@ import type { DiagnosisInput, ServiceAnnouncers } from "../../../diagnosis/input
 import { listServiceAddresses } from "../../../diagnosis/text.ts"
 import type { BalancerView } from "../health/balancer-view.ts"
 import type { ReportedAnnouncements, ReportedStatus } from "../manifests/reported-status.ts"
-import { predictAnnouncements } from "../planning/announcements.ts"
+import { type ElectionDetail, predictAnnouncements } from "../planning/announcements.ts"
 import type { SpeakerContext } from "../planning/roster.ts"
 import { withObservedLeader } from "./speaker-views.ts"
 
@@ -34,10 +34,17 @@ export function findAnnouncers(
   evidence: SpeakerEvidence,
   service: ParsedService,
   pool: Pool | undefined,
+  detail?: ElectionDetail,
 ): FoundAnnouncers {
   const { view, statuses, context, reported, isCurrent, prefersReports } = evidence
   const key = getPartKey(service)
-  const elected = predictAnnouncements(service, view.forSpeakers.endpoints.get(service.key), view.active, context)
+  const elected = predictAnnouncements(
+    service,
+    view.forSpeakers.endpoints.get(service.key),
+    view.active,
+    context,
+    detail,
+  )
 
   const isByReports = prefersReports && context.live?.getVerdicts(key) === undefined
   // The metrics come first, because the status objects of the same versions can be out of date.

@@ -96,6 +96,7 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
     addObjects(file, value, findLine, document)
   }
 
+  const commented: string[] = []
   for (const { name: file, text, isFound } of sources)
     try {
       const documents: Document[] = []
@@ -104,8 +105,8 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
         if (documents.length > maxObjects) throw new UserError(`the input has more than ${maxObjects} objects`)
       }
       if (isFound && text.trim() !== "" && documents.every(isOtherData)) skipped.push(file)
-      else if (documents.length === 0)
-        unchecked.push({ file, line: 1, text: "This input is empty, as after a failed build." })
+      else if (documents.length === 0 && text.includes("#")) commented.push(file)
+      else if (documents.length === 0) unchecked.push(toEmptyError(file))
       else for (const document of documents) addDocument(file, document)
     } catch (thrown) {
       if (!(thrown instanceof UserError)) throw thrown
@@ -117,8 +118,17 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
         unchecked: [{ file, line: 1, text: thrown.message }],
       }
     }
+  // A failed build leaves no comment.
+  if (manifests.length > 0) skipped.push(...commented)
+  else unchecked.push(...commented.map(toEmptyError))
   return { manifests, errors, unchecked, skipped, warnings }
 }
+
+const toEmptyError = (file: string): FileError => ({
+  file,
+  line: 1,
+  text: "This input is empty, as after a failed build.",
+})
 
 const isPatch = (value: unknown): boolean =>
   [value].flat().some((one) => isObject(one) && ("op" in one || "$patch" in one)) ||

@@ -5,9 +5,26 @@ import { parsePools } from "../../../config/pools.ts"
 import { findAdmissionErrors, prepareReview } from "../../../kubernetes/webhooks/review.ts"
 import { checkReservations } from "../../../kubernetes/webhooks/pool-edit.ts"
 import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
-import type { JsonObject } from "../../../common/json.ts"
+import { asObjectArray, type JsonObject } from "../../../common/json.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import { defineCollection } from "../../../kubernetes/client/connection/collections.ts"
+import { listCollection } from "../manifests/cluster.ts"
 import { createObjectSet, getObjectId, isMetalLBResource, type ObjectSet, toObjectKey } from "../manifests/objects.ts"
 import { parseClusterObjects } from "../manifests/parse-objects.ts"
+
+const webhookCollection = defineCollection(
+  "admissionregistration.k8s.io/v1",
+  "validatingwebhookconfigurations",
+  "ValidatingWebhookConfiguration",
+)
+
+/** Returns false if the API server knows no webhook of Troupe's. Whoever may not list the webhooks assumes that it does. */
+export async function checkHasWebhook(cluster: Pick<ApiClient, "request">): Promise<boolean> {
+  const listed = await listCollection(cluster, webhookCollection)
+  if ("failure" in listed) return true
+  const names = listed.objects.flatMap((object) => asObjectArray(object["webhooks"]).map(({ name }) => name))
+  return webhookRules.some(({ name }) => names.includes(name))
+}
 
 /** Returns the errors for which the admission webhook would refuse to write `object` to a cluster with these `objects`. */
 export function predictDenial(

@@ -13,7 +13,13 @@ import { deduplicate } from "../../../diagnosis/text.ts"
 /** How new manifests would change one Service's announcing node (layer 2) and BGP routes. `changes` is true if either differs. */
 export interface AnnouncementChange {
   readonly changes: boolean
-  readonly layer2: { readonly before?: string; readonly after?: string; readonly reasons: readonly string[] }
+  readonly layer2: {
+    readonly before?: string
+    readonly after?: string
+    /** The interfaces on which the node answers. Absent if they stay. */
+    readonly interfaces?: Readonly<Record<"before" | "after", "all" | readonly string[]>>
+    readonly reasons: readonly string[]
+  }
   readonly bgp: {
     readonly starts: readonly PlannedRoute[]
     readonly stops: readonly PlannedRoute[]
@@ -70,14 +76,16 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
   const stops = subtractRoutes(was.bgp, is.bgp)
   const [oldLeader, newLeader] = [before.layer2?.node, after.layer2?.node]
   const hasMoved = oldLeader !== newLeader
+  const interfaces = compareInterfaces(before, after)
   const preferences = comparePreferences(was, is)
   const changed = new Set([...starts, ...stops, ...preferences].map(({ node }) => node))
 
   return {
-    changes: hasMoved || changed.size > 0,
+    changes: hasMoved || interfaces !== undefined || changed.size > 0,
     layer2: omitUndefined({
       before: oldLeader,
       after: newLeader,
+      interfaces,
       reasons: hasMoved ? describeLayer2Reasons(after) : [],
     }),
     bgp: {
@@ -91,6 +99,13 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
       ),
     },
   }
+}
+
+function compareInterfaces({ layer2: was }: ServiceAnnouncers, { layer2: is }: ServiceAnnouncers) {
+  const toSet = (names: "all" | readonly string[]) => (names === "all" ? names : new Set(names))
+  if (was === undefined || is === undefined || isDeepStrictEqual(toSet(was.interfaces), toSet(is.interfaces)))
+    return undefined
+  return { before: was.interfaces, after: is.interfaces }
 }
 
 /** Finds the nodes whose routes, peers or reasons differ. Most changes concern few nodes, and only those need a closer look. */

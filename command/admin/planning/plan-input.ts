@@ -5,6 +5,7 @@ import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
 import { nameQuotedLookalike, withHint } from "../manifests/lookalikes.ts"
 import { formatObjectId, getObjectId } from "../manifests/objects.ts"
 import type { Manifest, ParsedManifests } from "../manifests/parse.ts"
+import { checkHasWebhook } from "./admission.ts"
 import type { PlanError } from "./apply-all.ts"
 import { dryRunAll } from "./dry-run.ts"
 import { type Plan, planChanges } from "./plan.ts"
@@ -34,6 +35,7 @@ export async function planInput(
     loadBalancerClass: lbClass ?? findLoadBalancerClass(present.objects.values(), installNamespace),
     hasSecrets: present.hasSecrets,
     prune,
+    hasWebhook: cluster === undefined || (await checkHasWebhook(cluster)),
     dryRuns: cluster ? await dryRunAll(cluster, manifests, { namespace, installNamespace }) : new Map(),
   })
   const services = plan.services.map((change) => {

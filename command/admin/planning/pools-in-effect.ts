@@ -1,7 +1,12 @@
+import { isDeepStrictEqual } from "node:util"
 import { compareText } from "../../../common/collections.ts"
 import { asString, getObjectAt, type JsonObject } from "../../../common/json.ts"
 import type { ConfigResources } from "../../../config/objects.ts"
 import { listBlocks, parsePools } from "../../../config/pools.ts"
+import type { ValidationError } from "../../../config/validation-error.ts"
+import { poolAnnotation } from "../../../decisions/allocation/request.ts"
+import { listServiceAddresses } from "../../../diagnosis/text.ts"
+import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import { countPoolCapacity } from "../../../decisions/allocation/capacity.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { prefixContains } from "../../../protocols/prefix.ts"
@@ -71,4 +76,36 @@ export function findPoolsInEffect(
     ordered: [...used, ...others],
     ignored: new Map(others.map(({ name }) => [name, readUsage(stored.get(name))])),
   }
+}
+
+/** Call it only if the pools are invalid. A pool of which the controller uses an earlier version stays, because nobody else knows that version. */
+export function omitIgnoredPools(
+  { configuration, services }: ParsedCluster,
+  stored: readonly JsonObject[],
+): ConfigResources {
+  const users = Array.from(services.values(), (service) => ({
+    pool: service.annotations[poolAnnotation],
+    addresses: listServiceAddresses({ service }),
+  }))
+  const { ignored } = findPoolsInEffect(configuration, stored, users)
+  return { ...configuration, pools: configuration.pools.filter(({ name }) => ignored.get(name)?.length !== 0) }
+}
+
+/** Of two pools that overlap, the later by name gets the error. This gives it to the one that is not `inEffect` as it is written. */
+export function blameLaterPools(
+  errors: readonly ValidationError[],
+  inEffect: readonly PoolResource[],
+  { pools, namespaces }: ConfigResources,
+): readonly ValidationError[] {
+  const isOverlap = ({ object, other }: ValidationError) => object.kind === "IPAddressPool" && other !== undefined
+  if (!errors.some(isOverlap)) return errors
+  const isNew = ({ name, spec }: PoolResource) =>
+    Number(!inEffect.some((pool) => pool.name === name && isDeepStrictEqual(pool.spec.addresses, spec.addresses)))
+  const reordered: ValidationError[] = []
+  parsePools(
+    pools.toSorted((a, b) => isNew(a) - isNew(b) || compareText(a.name, b.name)),
+    namespaces,
+    reordered,
+  )
+  return [...errors.filter((error) => !isOverlap(error)), ...reordered.filter(isOverlap)]
 }

@@ -52,7 +52,7 @@ function findVerdict({ errors, unchecked = [], services }: Plan): string | undef
 }
 
 function listRows(change: ServiceChange): readonly PlanRow[] {
-  const { addresses, pool, announcements, additional = [], risks = [], notes } = change
+  const { addresses, pool, announcements, additional = [], risks = [], warnings = [], notes } = change
   const { before, after, reasons } = addresses
   const list = (ips: readonly string[]) => (ips.length === 0 ? "none" : ips.join(", "))
   const hasMoved = before.join() !== after.join()
@@ -81,17 +81,20 @@ function listRows(change: ServiceChange): readonly PlanRow[] {
     ...describePart(announcements),
     ...additional.flatMap((part) => describePart(part, `${part.address}: `)),
     ...rows("at risk", risks),
+    ...rows("warning", warnings),
     ...rows("note:", notes),
   ]
 }
 
-/** Formats a Service's old and new layer 2 announcing node. Returns no line if neither the node nor the addresses change. */
+/** Formats a Service's old and new layer 2 announcing node. Returns no line if the node, its interfaces and the addresses stay. */
 function describeLayer2Change(
-  { before, after }: ServiceChange["announcements"]["layer2"],
+  { before, after, interfaces }: ServiceChange["announcements"]["layer2"],
   hasMoved: boolean,
 ): readonly string[] {
-  if (before !== after) return [`${before ?? "none"} -> ${after ?? "none"}`]
-  return hasMoved && after !== undefined ? [`${after}, stays`] : []
+  const list = (names: "all" | readonly string[]) => [names].flat().map(quoteName).join(", ")
+  const links = interfaces ? [`interfaces ${list(interfaces.before)} -> ${list(interfaces.after)}`] : []
+  if (before !== after) return [`${before ?? "none"} -> ${after ?? "none"}`, ...links]
+  return hasMoved && after !== undefined ? [`${after}, stays`, ...links] : links
 }
 
 const formatRoute = ({ prefix, peers, nodes }: PlannedRoute): string =>

@@ -8,6 +8,7 @@ import { conditionScenarios } from "./conditions.ts"
 import { electionScenarios } from "./election.ts"
 import { familyScenarios } from "./families.ts"
 import { operatorScenarios } from "./operators.ts"
+import { planScenarios } from "./plans.ts"
 import { poolScenarios } from "./pools.ts"
 import { resourceScenarios } from "./resources.ts"
 import { comparePermissions } from "./permissions.ts"
@@ -31,6 +32,7 @@ const scenarios: readonly Scenario[] = [
   ...commandScenarios,
   ...retentionScenarios,
   ...webhookScenarios,
+  ...planScenarios,
   ...speakerScenarios,
 ]
 

@@ -28,7 +28,7 @@ function reachable(documents: readonly JsonObject[], port: number): readonly Jso
   })
 }
 
-async function startWebhooks(
+export async function startWebhooks(
   cluster: ScenarioCluster,
 ): Promise<{ readonly daemon: Daemon; readonly port: number; readonly end: () => Promise<void> }> {
   const { apply, read, request, ok } = cluster

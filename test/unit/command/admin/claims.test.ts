@@ -62,11 +62,17 @@ test("`get pools` counts the claims, and neither them nor excluded addresses as 
   t.like(blind?.columns, { AWAITED: undefined, RETAINED: undefined })
 })
 
-test("`explain` and `plan` name the claims", (t) => {
-  const plan = planChanges(present, [manifest(service("new"))], { ...options, hasSecrets: false })
-  t.deepEqual(plan.services[0]?.addresses.after, ["10.0.0.5"])
-  for (const lines of [plan.notes, explainService(present, "ns/web", options)?.allocation.claims ?? []])
-    for (const pattern of claimed) t.regex(lines.join("\n"), pattern)
+test("`explain` names all claims, and `plan` those that concern the changed objects", (t) => {
+  const lines = explainService(present, "ns/web", options)?.allocation.claims ?? []
+  for (const pattern of claimed) t.regex(lines.join("\n"), pattern)
+  const plan = (object: JsonObject) => planChanges(present, [manifest(object)], options)
+  t.deepEqual(plan(service("new")).services[0]?.addresses.after, ["10.0.0.5"])
+  t.notRegex(plan(service("new")).notes.join(), / in pool lan is /)
+  const { notes } = plan(pool({ "troupe.dev/reservations": "ns/dns=10.0.0.4, ns/mail=10.0.0.6" }))
+  t.deepEqual(
+    notes.filter((note) => note.includes(" in pool lan is ")),
+    ["10.0.0.6 in pool lan is reserved for Service ns/mail"],
+  )
 })
 
 test("the history of an address has its logged and its recorded Services, for 30 days", (t) => {

@@ -150,14 +150,14 @@ test("a result that depends on the order of changes gets a note", (t) => {
 })
 
 test("a new Service shows its address and announcing node", (t) => {
-  const { metadata, spec } = service("new")
+  const { metadata, spec } = service("new", { spec: { selector: { app: "new" } } })
   const { clusterIPs: _, ipFamilies: __, ipFamilyPolicy: ___, ...written } = spec
   const manifest = { apiVersion: "v1", kind: "Service", metadata, spec: written }
   const planned = change([...everything, resource("L2Advertisement", "l2")], manifest)
   const found = only(t, planned.services)
   t.deepEqual([found.addresses.before, found.addresses.after], [[], ["10.0.0.0"]])
   t.is(found.announcements.layer2.after, leader("10.0.0.0"))
-  t.regex(found.notes.join(), /no endpoints yet/)
+  t.regex(found.notes.join(), /no ready endpoint/)
   t.is(planned.unchanged, 1)
 })
 

@@ -30,7 +30,8 @@ test("a Service is at risk if a node stops answering on an interface, and not if
   t.deepEqual(risks(on(), on("ens18")), ["only ens18 will answer, and `troupe plan` cannot see the nodes' interfaces"])
   t.is(risks(on("eth0", "eth1"), on("eth1")).length, 1)
   for (const wider of [on("eth1", "eth0"), on(), [layer2({ interfaces: ["eth1"] }, "second")]])
-    t.deepEqual(risks(on("eth0"), wider), [])
+    t.deepEqual(risks(on("eth0"), wider), ["other"])
+  t.deepEqual(risks(on("eth0", "eth1"), on("eth1", "eth0")), [])
 })
 
 test("a changed BGPPeer puts only the Services at risk whose routes it carries, and its password is not shown", (t) => {
@@ -156,7 +157,7 @@ test("a Service is at risk if it loses its address between two manifests, but no
   ])
   t.deepEqual(risks([requesting], [smaller, lan]), [], "the files have the pool twice")
 
-  for (const present of [[], [requesting]]) t.deepEqual(plan(present, [smaller, fixed]).services, [])
+  for (const present of [[], [requesting]]) t.deepEqual(plan([...present, layer2({})], [smaller, fixed]).services, [])
 })
 
 test("one note names the kinds that are not judged, and their objects are not called new", (t) => {
