@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 
 const sources = ["/sys/class/dmi/id/sys_vendor", "/sys/class/dmi/id/product_name", "/sys/hypervisor/type"]
-const hypervisors = /qemu|kvm|vmware|virtual|xen|bochs|parallels|bhyve|openstack|nutanix|amazon ec2|google compute/i
+const hypervisors = /qemu|kvm|vmware|virt|xen|bochs|parallels|bhyve|openstack|nutanix|amazon ec2|google compute/i
 
 function readText(file: string): string {
   try {
@@ -12,9 +12,12 @@ function readText(file: string): string {
   }
 }
 
-/** Returns true if the processors can be read, and neither they nor DMI name a hypervisor. */
+/** Returns true if something shows that the machine is no guest, and neither the processors nor DMI name a hypervisor. */
 export function isPhysicalMachine(read = readText): boolean {
   const processors = read("/proc/cpuinfo")
-  if (processors === "" || /^flags\b.* hypervisor\b/m.test(processors)) return false
-  return !sources.some((file) => hypervisors.test(read(file)))
+  if (/^flags\b.* hypervisor\b/m.test(processors) || sources.some((file) => hypervisors.test(read(file)))) return false
+  if (/^flags\b/m.test(processors)) return true
+  // Only x86 has that flag. Elsewhere, a board has a model, and the kernel offers KVM only if it may be the hypervisor itself.
+  const model = /^Model\s*:(.*)/m.exec(processors)?.[1]
+  return model === undefined ? read("/sys/class/misc/kvm/dev") !== "" : !hypervisors.test(model)
 }
