@@ -1,3 +1,4 @@
+import { existsSync, statSync } from "node:fs"
 import module from "node:module"
 import { homedir } from "node:os"
 import path from "node:path"
@@ -22,14 +23,26 @@ function limitHeap() {
   }, 50).unref()
 }
 
+/** Returns the folder for the compile cache, or undefined if this user has none. */
+function findCache() {
+  try {
+    const cache = path.join(process.env.XDG_CACHE_HOME || path.join(homedir(), ".cache"), "troupe/compile")
+    if (!path.isAbsolute(cache)) return undefined
+    let existing = cache
+    while (!existsSync(existing) && existing !== path.dirname(existing)) existing = path.dirname(existing)
+    // Under `sudo -E`, root would leave folders in a user's home that the user cannot write.
+    return process.getuid?.() === 0 && statSync(existing).uid !== 0 ? undefined : cache
+  } catch {
+    // A user without HOME and without an entry in /etc/passwd has no home.
+    return undefined
+  }
+}
+
 /** Runs `troupe` with these arguments. */
 export async function launch(args) {
   // The cache saves a checkout from stripping types at each start. It has one entry for each source file and version of Node.
-  if (main.endsWith(".ts") && !process.env.NODE_V8_COVERAGE)
-    process.env.NODE_COMPILE_CACHE ??= path.join(
-      process.env.XDG_CACHE_HOME || path.join(homedir(), ".cache"),
-      "troupe/compile",
-    )
+  const cache = main.endsWith(".ts") && !process.env.NODE_V8_COVERAGE ? findCache() : undefined
+  if (cache !== undefined) process.env.NODE_COMPILE_CACHE ??= cache
   // These tune their own heaps, or start other programs that need this Node.
   if (["lab", "controller", "speaker"].includes(args[0])) return becomeNode([...heapFlags, main, ...args])
 

@@ -1,5 +1,7 @@
 import { spawnSync } from "node:child_process"
+import fs from "node:fs"
 import test from "ava"
+import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
 test("an old Node prints which version to install", (t) => {
   const pretend = `Object.defineProperty(process.versions, "node", { value: "24.24.0" })`
@@ -27,4 +29,20 @@ test("a command starts Node only once", (t) => {
   })
   t.regex(stdout, /valid/)
   t.is(stdout.match(/^started$/gm)?.length, 1)
+})
+
+test("the command runs without a home, and root leaves no cache in a user's", (t) => {
+  const run = (pretend: string, home: string) => {
+    const args = ["--import", `data:text/javascript,${encodeURIComponent(pretend)}`, "bin/troupe.mjs", "--version"]
+    t.is(spawnSync(process.execPath, args, { env: { HOME: home } }).status, 0)
+    return fs.readdirSync(home)
+  }
+  const homeless = `import os from "node:os"; import module from "node:module"
+    os.homedir = () => { throw new Error("ENOENT") }; module.syncBuiltinESMExports()`
+  t.deepEqual(run(homeless, temporaryDirectory()), [])
+
+  const home = temporaryDirectory()
+  if (process.getuid?.() === 0) fs.chownSync(home, 54_321, 54_321)
+  t.deepEqual(run("process.getuid = () => 0", home), [])
+  t.deepEqual(run("", temporaryDirectory()), [".cache"])
 })
