@@ -54,4 +54,6 @@ export interface HealthFinding {
   /** The affected Services, as `namespace/name`. */
   readonly services?: readonly string[]
   readonly fix?: readonly Advice[]
+  /** The fix for each of several `services`, if `fix` suits only the first. */
+  readonly fixes?: ReadonlyMap<string, readonly Advice[]>
 }

@@ -191,6 +191,28 @@ export function checkController({
     : []
 }
 
+/** Explains a failed call of the webhook by a controller on a dead node. The API server calls that Pod until it is marked unready. */
+export function explainLostController({
+  listKind,
+  pods,
+  clocks,
+}: Installation): Pick<HealthFinding, "message" | "fix"> | undefined {
+  const dead = findSilentNodes(listKind("SilentNodeReport"), pods, clocks).union(findUnreadyNodes(listKind))
+  const controllers = pods.filter(({ component }) => component === "controller")
+  const lost = controllers.find(({ node }) => dead.has(node))
+  if (lost === undefined) return undefined
+  const hasOther = controllers.some(({ node, isReady }) => isReady && !dead.has(node))
+  const effect = hasOther
+    ? "a change to a pool, advertisement or peer can fail until Kubernetes marks that Pod as not ready"
+    : "changes to pools, advertisements and peers fail until that Pod is back or replaced"
+  return {
+    message: `a call of the webhook failed, probably because the controller ${lost.name} is on ${lost.node}, which is down. So ${effect}`,
+    fix: [
+      { text: hasOther ? "Repeat a change that fails. Another controller serves the webhook" : `Repair ${lost.node}` },
+    ],
+  }
+}
+
 /** Older reports are ignored, because by then the Node's own status shows the failure. */
 const freshMs = 60_000
 

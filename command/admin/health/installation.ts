@@ -8,7 +8,7 @@ import { collectClocks } from "./clocks.ts"
 import type { ClusterState } from "./cluster-state.ts"
 import { areSourcesOff } from "../manifests/load-balancer-class.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
-import { checkController, checkNodes, type Installation } from "./components.ts"
+import { checkController, checkNodes, explainLostController, type Installation } from "./components.ts"
 import {
   checkConfiguration,
   findPartialSpeakers,
@@ -141,13 +141,15 @@ function isExplained({ kind, nodes = [] }: HealthFinding, { statuses }: ClusterS
   return kind === "speaker-down" && nodes.every(hasReason)
 }
 
-/** Lists the findings that needed a request of their own. */
-const listRequestFindings = ({ findings = [] }: ClusterState, { controller }: Installation): readonly HealthFinding[] =>
-  findings.map((finding) =>
-    finding.kind === "webhook-unreachable" && controller === "does-not-run"
-      ? { ...finding, fix: [{ text: "The controller serves the webhook, so repair the controller first" }] }
-      : finding,
-  )
+/** Lists the findings that needed a request of their own. The webhook is no fault of its own if a controller's fault explains it. */
+function listRequestFindings({ findings = [] }: ClusterState, installation: Installation): readonly HealthFinding[] {
+  return findings.map((finding) => {
+    if (finding.kind !== "webhook-unreachable") return finding
+    if (installation.controller === "does-not-run")
+      return { ...finding, fix: [{ text: "The controller serves the webhook, so repair the controller first" }] }
+    return { ...finding, ...explainLostController(installation) }
+  })
+}
 
 /** Reports each BGPPeer that selects all nodes, and yet has no session. */
 function checkUnreportedPeers(

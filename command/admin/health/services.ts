@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import type { ServiceKey } from "../../../config/objects.ts"
 import { findAddressWarnings } from "../../../diagnosis/address-warnings.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
@@ -125,6 +126,9 @@ export const groupServiceFaults = (faults: readonly ServiceFault[]): readonly He
     return all.slice(0, 1).map(({ kind, result, fix = [], line, reason }) => {
       const shared =
         result === "failed" ? `${all.length} Services are broken because ${reason} (${names})` : `${names}: ${reason}`
-      return { kind, result, fix, services, message: all.length === 1 ? line : shared }
+      const finding = { kind, result, fix, services, message: all.length === 1 ? line : shared }
+      const fixes = new Map(all.map((fault) => [fault.service, fault.fix ?? []]))
+      if (fixes.values().every((other) => isDeepStrictEqual(other, fix))) return finding
+      return { ...finding, fixes }
     })
   })

@@ -27,7 +27,9 @@ const listServices: Listing = (model, couldRead) =>
     const { key, addresses, pool, ports, problem } = service
     const [namespace, name = ""] = key.split("/")
     const seen = getServiceStatus(service)
-    const status = seen === "Unannounced" && service.layer2.length > 0 && !couldRead("stand-ins") ? "Unknown" : seen
+    // A speaker's status objects go with its Pod, so during a restart their absence says nothing.
+    const isUnasked = !couldRead("restart") || (service.layer2.length > 0 && !couldRead("stand-ins"))
+    const status = seen === "Unannounced" && isUnasked ? "Unknown" : seen
     const known = couldRead("ServiceL2Status", "ServiceBGPStatus") ? service : undefined
 
     return {

@@ -30,7 +30,9 @@ import {
 } from "../../../kubernetes/client/connection/collections.ts"
 import { controllerConfigMaps } from "../../../kubernetes/client/writers/config-map-store.ts"
 import { configurationCollections } from "../../../kubernetes/client/watch/parse/configuration.ts"
-import type { JsonObject } from "../../../common/json.ts"
+import { asString, type JsonObject } from "../../../common/json.ts"
+import { indexByKind, type Pod } from "../../../kubernetes/objects.ts"
+import { listContainerStatuses, selectDaemonPods } from "../../admin/connect/pods.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { getServiceStatus } from "../../ui/terminal/service-text.ts"
 import { buildViewModel } from "../../ui/model/build-view-model.ts"
@@ -118,11 +120,20 @@ async function readRows(
   let model = buildViewModel(objectSet, { ...context, readErrors })
 
   if (type === "service" && model.services.some((service) => getServiceStatus(service) === "Unannounced")) {
-    const polled = await askStandIns(cluster, objects, options)
-    if (polled.silent.size > 0)
+    const speakers = indexByKind(objects)("Pod").filter(isSpeakerPod)
+    const polled = await askSpeakers(cluster, speakers, options)
+    if (polled.silent.size > 0 && speakers.some(isRestarting))
+      readErrors.set("restart", "a speaker is restarting, and not all speakers could be asked what they announce")
+    else if (polled.silent.size > 0 && !areReady(speakers))
       readErrors.set("stand-ins", "a speaker is down, and not all others could be asked whether they stand in")
     const records = await readRecords(cluster, objects, model, options)
-    model = buildViewModel(objectSet, { ...context, readErrors, health: { polled }, readRecords: () => records })
+    model = buildViewModel(objectSet, {
+      ...context,
+      readErrors,
+      health: { polled },
+      answering: findAnswering(polled),
+      readRecords: () => records,
+    })
   }
 
   const unwritten = listUnwrittenKinds(findMetallb(objects, installNamespace))
@@ -150,20 +161,46 @@ function formatRows(rows: readonly Row[], { output, headers }: GetOptions, spans
   return formatTable([...head, ...body])
 }
 
-/** No object shows a stand-in. So while a speaker is not ready, this asks those that are. */
-async function askStandIns(
-  cluster: ApiClient,
-  objects: readonly JsonObject[],
-  options: GetOptions,
-): Promise<SpeakerAnswers> {
-  const speakers = readPodHealth(objects).filter(({ component }) => component === "speaker")
-  const ready = speakers.flatMap(({ node, isReady }) => (isReady ? node : []))
-  if (ready.length === speakers.length || speakers.every(({ isMetallb }) => isMetallb))
-    return { statuses: [], silent: new Map() }
-  const daemons = await findSpeakers(cluster, options)
-  const { answers, silent } = await readSpeakerStatuses(daemons.filter(({ name }) => ready.includes(name)))
+/** How long after a speaker's end or start the status objects may lag behind. */
+const settleMs = 60_000
+
+const isSpeakerPod = (pod: Pod): boolean =>
+  selectDaemonPods([pod]).some(({ component, isMetallb }) => component === "speaker" && !isMetallb)
+
+function isRestarting(pod: Pod): boolean {
+  const times = listContainerStatuses(pod).flatMap(({ state, lastState }) => [
+    state?.running?.startedAt,
+    lastState?.terminated?.finishedAt,
+  ])
+  const isFresh = (time: unknown) => Math.abs(Date.now() - Date.parse(asString(time))) < settleMs
+  return pod.metadata?.deletionTimestamp !== undefined || [pod.metadata?.creationTimestamp, ...times].some(isFresh)
+}
+
+const areReady = (pods: readonly Pod[]): boolean =>
+  readPodHealth(pods).filter(({ isReady }) => isReady).length === pods.length
+
+/** More speakers are asked only if their Pods show a restart, which they do not between two Pods of one node. */
+const maxAsked = 16
+
+/** No object shows a stand-in, and a speaker's status objects go with its Pod. So only the speakers know if nobody announces. */
+async function askSpeakers(cluster: ApiClient, pods: readonly Pod[], options: GetOptions): Promise<SpeakerAnswers> {
+  const isSteady = areReady(pods) && !pods.some(isRestarting)
+  if (pods.length === 0 || (isSteady && pods.length > maxAsked)) return { statuses: [], silent: new Map() }
+  // A new speaker announces before its Pod is ready. Any other that is not ready may be on a dead node, and would time out.
+  const live = pods.filter((pod) => areReady([pod]) || (isRestarting(pod) && !pod.metadata?.deletionTimestamp))
+  const nodes = new Set(selectDaemonPods(live).map(({ node }) => node))
+  const asked = (await findSpeakers(cluster, options)).filter(({ name }) => nodes.has(name))
+  const { answers, silent } = await readSpeakerStatuses(asked, () => ({ services: "layer2" }))
   return { statuses: answers.map(({ status }) => status), silent }
 }
+
+/** Returns the node that says that it announces each address by layer 2. */
+const findAnswering = ({ statuses }: SpeakerAnswers) =>
+  new Map(
+    statuses.flatMap(({ node, services }) =>
+      services.flatMap(({ ips, layer2 }) => (layer2.announced ? ips.map((ip) => [ip, { node }] as const) : [])),
+    ),
+  )
 
 /** While the status of a Service names an unreachable node, only the other speakers' histories tell who has its address. */
 async function readRecords(

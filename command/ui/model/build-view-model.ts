@@ -87,7 +87,10 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     return silent.has(node) ? "silent" : speakers.get(node) === true ? "ready" : "not-ready"
   }
   const partial = findPartialSpeakers(listKind, parsedObjects.configuration).difference(silent)
-  const mayRun = (node: string) => ["ready", "not-known"].includes(getSpeakerState(node)) || partial.has(node)
+  // Only a listing has answers that are as fresh as its objects.
+  const responders = new Set(options.isListing ? options.health?.polled?.statuses.map(({ node }) => node) : [])
+  const mayRun = (node: string) =>
+    ["ready", "not-known"].includes(getSpeakerState(node)) || partial.has(node) || responders.has(node)
 
   const nodes = isMissing("Node")
     ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: getSpeakerState(name) }))

@@ -65,7 +65,8 @@ export function markServiceFaults(
     const finding = faults.get(service.key)
     if (finding === undefined || service.problem !== undefined) return service
     const { text, severity } = toItem(finding)
-    return { ...service, fault: { text, severity, ...(finding.fix && { fix: finding.fix }) } }
+    const fix = finding.fixes?.get(service.key) ?? finding.fix
+    return { ...service, fault: { text, severity, ...(fix && { fix }) } }
   })
 }
 

@@ -79,6 +79,9 @@ function toLibraryConfig(server: string, credentials: Credentials): KubeConfig {
 }
 
 function describeFailure(server: string, event: unknown): string {
+  const status = /: (\d{3})$/.exec(getMessage(event))?.[1]
+  if (status === "404") return "the Pod is gone, or is being replaced"
+  if (status?.startsWith("5")) return `the Pod is starting or stopping, or its node does not answer (HTTP ${status})`
   const error = getObjectAt(event, "error")
   return "code" in error ? toTransportFailure(server, error).message : getMessage(event)
 }

@@ -14,6 +14,9 @@ import { getTestLabNode, startTestLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../command/admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
+import { troupeMain } from "../../../lab/processes.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { eventually } from "../../support/until.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest()
@@ -56,6 +59,18 @@ test("no new request is lost under load when the leader is replaced, is drained,
     process.kill(lab.processes.pid(leader) ?? Number.NaN, "SIGTERM")
     await setFinalizers()
     await pollUntil("waiting for the new speaker", 30_000, async () => lab.processes.restarts(leader) > 0)
+    // No object names a node for the address now.
+    await eventually(t, async (t) => {
+      const { out } = await runProgram(process.execPath, [
+        troupeMain,
+        "get",
+        "service",
+        "web",
+        "--lab",
+        lab.layout.name,
+      ])
+      t.regex(out, /\nweb +Announced /)
+    })
     await lab.kube.apply(pod)
     await lab.kube.status(pod)
     await waitForConvergence(lab)

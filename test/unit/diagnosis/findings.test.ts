@@ -21,6 +21,7 @@ import { diagnose } from "../../../diagnosis/diagnose.ts"
 import { judgeFindings } from "../../../diagnosis/findings.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import { isObject, type JsonObject } from "../../../common/json.ts"
+import { markServiceFaults } from "../../../command/ui/model/health.ts"
 import { buildViewModel } from "../../../command/ui/model/build-view-model.ts"
 import {
   endpoints,
@@ -426,6 +427,12 @@ test("the dry run tells an unreachable webhook from a denial and from a missing 
     t.regex(describeFindings(findings, 200), /cannot call the webhook/)
     t.notRegex(describeFindings(findings, 200), /firewall|proxy/)
   }
+  const dead = { ...node("n2"), status: { conditions: [{ type: "Ready", status: "Unknown" }] } }
+  const beside = assess([...healthy, pod("controller", "n1", true), pod("controller", "n2", true), dead], {
+    findings: cut,
+  })
+  t.regex(describeFindings(beside.findings, 400), /controller-n2 is on n2, which is down[^]*Repeat a change/)
+  t.notRegex(describeFindings(beside.findings, 400), /no pool|validation|firewall/)
   t.deepEqual(await check(403, 'admission webhook "a" denied the request: overlap'), [])
   const forbidden = await check(403, "communities.metallb.io is forbidden")
   t.is(judgeFindings(forbidden).exitCode, 0)
@@ -604,4 +611,21 @@ test("a value of the wrong type in the files of `explain --state` throws nothing
         assess([...others, damaged])
         selectServices([...others, damaged], "198.51.100.1", {}, "default")
       }, JSON.stringify(damaged))
+})
+
+test("the details of a Service have its own command, although another Service has the same warning", (t) => {
+  const keys = ["default/web", "shop/web"]
+  const toFix = (key: string) => [{ run: `troupe diagnose ${key}` }]
+  const faults = keys.map(
+    (key) =>
+      ({ kind: "service-idle", result: "warning", service: key, line: key, reason: "same", fix: toFix(key) }) as const,
+  )
+  const [model] = buildModel(healthy).services
+  const services = model ? keys.map((key) => ({ ...model, key })) : []
+  const findings = groupServiceFaults(faults)
+  t.is(findings.length, 1)
+  t.deepEqual(
+    markServiceFaults(services, findings).map(({ fault }) => fault?.fix),
+    keys.map(toFix),
+  )
 })

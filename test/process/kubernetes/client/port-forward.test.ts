@@ -1,3 +1,6 @@
+import { once } from "node:events"
+import http from "node:http"
+import type { AddressInfo } from "node:net"
 import test from "ava"
 import { podGateway } from "../../../support/cli/pod-gateway.ts"
 import { connectTo, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
@@ -14,3 +17,17 @@ test("forwarding to a closed port gives an error response and no crash", async (
     : forwarded.error
   t.regex(message, /ENOENT/)
 })
+
+for (const [status, text] of [
+  [404, /the Pod is gone, or is being replaced$/],
+  [500, /the Pod is starting or stopping/],
+] as const)
+  test(`status ${status} for a forward is explained`, async (t) => {
+    const server = http.createServer((_, response) => response.writeHead(status).end()).listen(0, "127.0.0.1")
+    t.teardown(() => server.close().closeAllConnections())
+    await once(server, "listening")
+    const cluster = await connectTo({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` })
+    t.teardown(() => cluster.close())
+    const forwarded = await cluster.forward({ namespace: "metallb-system", pod: "speaker", port: 17472 })
+    t.regex(forwarded.ok ? "" : forwarded.error.message, text)
+  })
