@@ -132,7 +132,12 @@ test("-k without kubectl says what is missing", async (t) => {
 test("plan fits 80 columns in a pipe, and says what it has checked", async (t) => {
   const requesting = (name: string) =>
     service(name, { annotations: { "metallb.io/address-pool": "unknown".repeat(8) } })
-  const files = [pool("fixed", ["10.0.0.0/25"]), pool("lan", ["10.0.0.128/25"]), requesting("shop"), service("new")]
+  const files = [
+    pool("fixed", ["10.0.0.0/25"]),
+    pool("lan", ["10.0.0.128/25"]),
+    requesting("shop"),
+    service("new", { spec: { selector: { app: "new" } } }),
+  ]
   const { out } = await plan(save(files), ...cluster)
   t.regex(out, /These objects are invalid[^]*election order[^]*^note: /m)
   t.notRegex(out, /^.{81}|score|digest/m)
