@@ -17,6 +17,11 @@ export type ServiceKey = string
 
 export const getNamespace = (key: ServiceKey): string => key.slice(0, key.indexOf("/"))
 
+/** Each becomes a rule for ping. Leaving one out admits fewer clients, never more. */
+export const maxSourceRanges = 256
+/** The API server accepts 20,000 in an EndpointSlice, and each of up to 1,000 endpoints refers to them. */
+export const maxSlicePorts = 128
+
 /** The fields of a Service that allocation and announcement depend on. */
 export interface ParsedService {
   readonly key: ServiceKey

@@ -1,7 +1,7 @@
 // Measures the resource usage of the daemons in small and large clusters, against a real kube-apiserver. Needs
 // root, etcd, Go, BIRD and openssl.
 //
-//   node bin/with-node.mjs test/bench/scale.ts [--only services,bfd,bgp,nodes,controller,namespaces,sizing] [--runs 5]
+//   node bin/with-node.mjs test/bench/scale.ts [--only services,wide,bfd,bgp,nodes,controller,namespaces,sizing] [--runs 5]
 //     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
 //     --baseline DIRECTORY   also runs another checkout of Troupe
 //     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs
@@ -34,7 +34,7 @@ import { measureNamespaces } from "./scale/namespaces.ts"
 import { measureSizing } from "./scale/sizing.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
-const parts = { services, bfd, bgp, nodes, controller, namespaces, sizing }
+const parts = { services, wide, bfd, bgp, nodes, controller, namespaces, sizing }
 const options = parseBenchOptions({
   only: Object.keys(parts),
   runs: 5,
@@ -208,6 +208,29 @@ async function bgp(cluster: BenchCluster): Promise<void> {
     }
   }
   signalRouter("SIGKILL")
+}
+
+/** One speaker announces 50 Services with many ports, ranges and Pods. The programs take turns. */
+async function wide(cluster: BenchCluster): Promise<void> {
+  const count = 50
+  await cluster.addNodes(0, 3)
+  await cluster.addWideServices(count)
+  let replaced = 0
+  await repeat(async () => {
+    for (const program of programs) {
+      const daemon = await startDaemon(cluster, program, 0, { gossip: true, ring: "wide" })
+      await daemon.announced(count)
+      await daemon.idle()
+      record("wide Services: start, CPU ms", daemon, daemon.cpuMs())
+      async function change(): Promise<void> {
+        replaced++
+        for (let index = 0; index < count; index++)
+          await cluster.replacePod(index, replaced).then(() => setTimeout(100))
+      }
+      await recordCpu("wide Services: a changed EndpointSlice", [daemon], change, count)
+      await daemon.stop()
+    }
+  })
 }
 
 /** Gossip is off, so every Node is a candidate in every election. */

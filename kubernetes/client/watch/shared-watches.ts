@@ -22,7 +22,7 @@ import {
   createResourceParser,
   type ResourceInformers,
 } from "./parse/configuration.ts"
-import { parseEndpointSlice } from "./parse/endpoints.ts"
+import { type ParsedEndpointSlice, parseEndpointSlice } from "./parse/endpoints.ts"
 import { createSecretParser } from "./parse/secret.ts"
 import { type FencedService, parseService } from "./parse/service.ts"
 import { watchBgpExtras } from "./extras.ts"
@@ -199,8 +199,8 @@ export class SharedClusterWatches {
 
   #startEndpointsFeed(): ClusterChangeFeed {
     const { isSpeaker, log } = this.#options
-    const informer = this.startInformer(endpointSliceCollection, (object) => {
-      const slice = parseEndpointSlice(object)
+    const informer = this.startInformer(endpointSliceCollection, (object, previous?: ParsedEndpointSlice) => {
+      const slice = parseEndpointSlice(object, previous)
       if (slice === undefined)
         log.error(`EndpointSlice ${getCacheKey(object)} has no label kubernetes.io/service-name and is ignored`)
       return slice

@@ -173,6 +173,23 @@ export async function startBenchCluster() {
       )
     },
 
+    /** Adds Services that have 20 ports, 120 source ranges and 100 Pods. */
+    async addWideServices(count: number): Promise<void> {
+      const loadBalancerSourceRanges = range(0, 120).map((i) => `10.1.${i}.0/24`)
+      for (const index of range(0, count)) {
+        const service = serviceObject(index)
+        await create({ ...sliceObject(index), ports: widePorts, endpoints: listWideEndpoints(index) })
+        await create({
+          ...service,
+          spec: { ...(service["spec"] as object), ports: widePorts, loadBalancerSourceRanges },
+        })
+        await patch(`${pathOf(service)}/status`, { status: service["status"] })
+      }
+    },
+    /** Replaces one Pod of such a Service. */
+    replacePod: (index: number, count: number) =>
+      patch(pathOf(sliceObject(index)), { endpoints: listWideEndpoints(index, count) }),
+
     /** Adds Services of the type ClusterIP, each with `size` endpoints on different nodes. */
     async addClusterIps(from: number, to: number, size: number): Promise<void> {
       const slices = range(from, to).map((index) => sliceObject(index, undefined, size))
@@ -242,6 +259,22 @@ const sliceObject = (index: number, onlyOn?: number, size = 3): LabObject => ({
     targetRef: { kind: "Pod", namespace: "default", name: `${nameOf(index)}-${replica}`, uid: crypto.randomUUID() },
   })),
 })
+
+const widePorts = range(0, 20).map((i) => ({ name: `port-${i}`, port: 8000 + i }))
+const listWideEndpoints = (index: number, replaced = 0) =>
+  range(0, 100)
+    .map((replica) => (replica < replaced ? replica + 100 : replica))
+    .map((replica) => ({
+      addresses: [`10.200.${index}.${1 + replica}`],
+      nodeName: `node-${replica % 3}`,
+      conditions: { ready: true, serving: true, terminating: false },
+      targetRef: {
+        kind: "Pod",
+        namespace: "default",
+        name: `${nameOf(index)}-${replica}`,
+        uid: `uid-${index}-${replica}`,
+      },
+    }))
 
 const podObject = (index: number, ring: string): LabObject => ({
   apiVersion: "v1",

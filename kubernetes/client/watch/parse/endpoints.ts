@@ -1,5 +1,6 @@
+import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import type { EndpointSliceEntry, ServiceKey } from "../../../../config/objects.ts"
+import { type EndpointSliceEntry, maxSlicePorts, type ServiceKey } from "../../../../config/objects.ts"
 import { asArray, asString, asStringArray, asObjectArray, getObjectAt } from "../../../../common/json.ts"
 import type { EndpointSlice } from "../../../objects.ts"
 
@@ -9,16 +10,19 @@ export interface ParsedEndpointSlice {
   readonly endpoints: readonly EndpointSliceEntry[]
 }
 
-/** The API server accepts 20,000, and each of up to 1,000 endpoints refers to them. */
-const maxPorts = 128
-
 /** Extracts the fields that Troupe uses from an EndpointSlice. Returns undefined if it lacks the service-name label. */
-export function parseEndpointSlice(slice: EndpointSlice): ParsedEndpointSlice | undefined {
+export function parseEndpointSlice(
+  slice: EndpointSlice,
+  previous?: ParsedEndpointSlice,
+): ParsedEndpointSlice | undefined {
   const metadata = slice.metadata ?? {}
   const service = asString(metadata.labels?.["kubernetes.io/service-name"])
   if (service === "") return undefined
   // kube-proxy ignores a slice of names, and the API server does not check them. Without ports, no speaker connects to them.
-  const ports = slice.addressType === "FQDN" ? [] : readPorts(slice).slice(0, maxPorts)
+  const read = slice.addressType === "FQDN" ? [] : readPorts(slice).slice(0, maxSlicePorts)
+  // With the same list, a comparison of two versions need not walk it again for each endpoint.
+  const known = previous?.endpoints[0]?.ports
+  const ports = known !== undefined && isDeepStrictEqual(known, read) ? known : read
   return {
     service: `${asString(metadata.namespace)}/${service}`,
     endpoints: asObjectArray(slice.endpoints).map((endpoint) => {

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import type { ServiceCondition, ParsedService } from "../../../../config/objects.ts"
+import { maxSourceRanges, type ServiceCondition, type ParsedService } from "../../../../config/objects.ts"
 import {
   asArray,
   asNumber,
@@ -14,8 +14,6 @@ import type { ObjectMeta, Service, ServiceIngress } from "../../../objects.ts"
 
 /** The API server accepts 80,000, and the controller indexes them. */
 const maxExternalIPs = 256
-/** Each becomes a packet rule. Leaving one out admits fewer clients, never more. */
-const maxSourceRanges = 256
 
 /** Extracts the fields that Troupe uses from a Service. Missing or malformed fields become empty values. */
 export function parseService(service: Service): ParsedService {

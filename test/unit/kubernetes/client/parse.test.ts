@@ -106,6 +106,9 @@ test("a slice belongs to the Service its label names; absent conditions stay abs
       { addresses: ["10.0.0.3"], nodeName: "n2", ports, hintedZones: [], ready: false },
     ],
   })
+  const before = parseEndpointSlice(slice)
+  t.is(parseEndpointSlice(slice, before)?.endpoints[1]?.ports, before?.endpoints[0]?.ports, "equal ports are shared")
+  t.is(parseEndpointSlice({ ...slice, ports: [] }, before)?.endpoints[0]?.ports, undefined)
   t.is(parseEndpointSlice({ ...slice, metadata: { name: "x", namespace: "shop" } }), undefined)
 })
 
