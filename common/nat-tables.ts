@@ -1,9 +1,15 @@
-// The API of the nftables tables that avoid the Pods of dead nodes and answer ping. `io/nat-tables.ts` implements it.
+// The API of the nftables tables that avoid Pods, answer ping and end loops. `io/nftables/nat-tables.ts` implements it.
 // Addresses are canonical text of the table's family.
 import type { NetworkResult } from "./host-network.ts"
+import type { TableApi } from "./table-api.ts"
 
 export const portProtocols = { TCP: 6, UDP: 17, SCTP: 132 } as const
 export type PortProtocol = keyof typeof portProtocols
+
+/** With this mark, kube-proxy masquerades a connection, and lets it through the chain FORWARD. */
+export const masqueradeMark = 0x4000
+/** How many new clients of one address are remembered each second. Forged ones then leave room for other addresses. */
+export const clientsPerSecond = 1_000
 
 export interface SourceRange {
   readonly address: string
@@ -13,38 +19,40 @@ export interface SourceRange {
 /** The clients that a Service admits. */
 export type Sources = "all" | readonly SourceRange[]
 
-/** A port of a Service address that has Pods on dead nodes. */
-export interface AvoidedPort {
+export interface Target {
   readonly address: string
-  readonly protocol: PortProtocol
   readonly port: number
-  /** A new connection that kube-proxy sends to one of them is dropped. */
-  readonly dead: readonly string[]
-  /** Where new connections go before kube-proxy chooses. Absent if that could differ from kube-proxy's own choice. */
-  readonly detour?: {
-    readonly sources: Sources
-    readonly pods: readonly { readonly address: string; readonly port: number }[]
-  }
 }
 
-export interface PingRules {
-  readonly addresses: Map<string, Sources>
+/** A Service address that has Pods to avoid. */
+export interface AvoidedAddress {
+  /** A new connection that kube-proxy sends to one of them is dropped, and its client is detoured. */
+  readonly dead: readonly string[]
+  /** A client that kube-proxy sends to one of these is detoured too. Empty if its choice is not random. */
+  readonly living: readonly string[]
+  readonly ports: readonly {
+    readonly protocol: PortProtocol
+    readonly port: number
+    /** True if each client is to stay with one Pod. */
+    readonly isSticky: boolean
+    /** Where a detoured client goes. Without any, its next attempt meets kube-proxy again. */
+    readonly targets: readonly Target[]
+  }[]
+}
+
+/** The packets that the rules of avoidance have seen. */
+interface AvoidanceCounts {
+  /** Those that kube-proxy had translated. */
+  readonly seen: number
+  /** Those whose client was not remembered, for lack of room. */
+  readonly crowded: number
+}
+
+export interface PingHead {
   /** The interfaces that have an address with which the kernel can take a request. */
   readonly interfaces: readonly string[]
   /** An address of this node, which takes the requests from all other interfaces. */
   readonly fallback: string | undefined
-}
-
-/** One table. Each call needs CAP_NET_ADMIN. A write is one transaction, and its rules act for 90 s. */
-export interface NatTableApi<Rules> {
-  /**
-   * Gives the table these rules. Undefined deletes it. For ping, `toggled` promises that since the last write only these
-   * addresses have come or gone, and that they have no source ranges.
-   */
-  write(rules: Rules | undefined, toggled?: readonly string[]): NetworkResult<void>
-  renew(): NetworkResult<void>
-  /** Fails with ESTALE if the kernel has not what was last written, or has a table although none was. */
-  check(): NetworkResult<void>
 }
 
 /** What conntrack knows of a translated connection. */
@@ -58,10 +66,19 @@ export interface Flow {
 }
 
 export interface NatTables {
-  readonly avoidance: NatTableApi<readonly AvoidedPort[]>
-  readonly ping: NatTableApi<PingRules>
+  readonly avoidance: TableApi<null, AvoidedAddress>
+  readonly ping: TableApi<PingHead, Sources>
+  /** Its head lists the interfaces with a BGP session, and its entries are the addresses that this node advertises. */
+  readonly loop: TableApi<readonly string[], true>
+  readonly readCounts: () => NetworkResult<AvoidanceCounts>
   /** Deletes the conntrack entries of this kind that `isStale` accepts, so that their next packet meets the rules again. */
   readonly forgetFlows: (kind: "unanswered" | "udp" | "ping", isStale: (flow: Flow) => boolean) => NetworkResult<void>
 }
 
 export type NatTablesOpener = (family: "ipv4" | "ipv6") => NatTables
+
+/** A SYN that has been sent as for a client. The handshake is never completed, so the application sees nothing. */
+export interface SynProbe {
+  isAccepted(): boolean
+  close(): void
+}

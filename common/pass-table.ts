@@ -1,8 +1,9 @@
-// The API of the nftables table for connection draining. `io/pass-table.ts` implements it.
+// The API of the nftables table for connection draining. `io/nftables/pass-table.ts` implements it.
 // After an address has moved, a node gets packets of connections that only another node knows, and would reset them. So it
 // "passes" such a packet to other nodes in turn, its "hops", and sends "probes" to learn which nodes return a packet that they do not take.
 import { crc32 } from "node:zlib"
 import type { NetworkResult } from "./host-network.ts"
+import type { TableApi } from "./table-api.ts"
 
 /** The most nodes that a packet visits. */
 export const maxHops = 7
@@ -52,18 +53,12 @@ export interface PassReadings {
 
 export type TrackedState = "established" | "closing" | "closed"
 
-/** The table of one interface and family. Each call needs CAP_NET_ADMIN. A write is one transaction, and lasts for 90 s. */
-export interface PassTableApi {
+/** The table of one interface and family. */
+export interface PassTableApi extends Omit<TableApi<PassLink, PassEntry>, "check"> {
   /** Returns the hops of a table that is still in effect, such as the previous speaker's, by Service address. */
   readHops(): NetworkResult<ReadonlyMap<string, readonly string[]>>
-  /** Writes a new table in place of any other. */
-  create(link: PassLink, entries: ReadonlyMap<string, PassEntry | undefined>): NetworkResult<void>
-  /** Writes what differs from the last write to the same interface. Undefined deletes an entry. After a failure, call `create`. */
-  update(link: PassLink, changes: ReadonlyMap<string, PassEntry | undefined>): NetworkResult<void>
   /** Fails if the table is gone, or if somebody has loaded a saved copy. */
   read(): NetworkResult<PassReadings>
-  /** Deletes the table, if it exists. */
-  remove(): NetworkResult<void>
   /**
    * Calls `visit` for each TCP connection that this node has seen in both directions, and forgets those for which it returns true.
    * Fails if conntrack has over 500,000 entries.

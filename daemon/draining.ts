@@ -4,7 +4,7 @@ import type { ConnectionCount, DrainingCommand } from "../actors/draining/messag
 import { UserError } from "../common/user-error.ts"
 import { usePermittedCapabilities } from "../io/capabilities.ts"
 import { createSendingApi } from "../io/packet-port.ts"
-import { createPassTableApi } from "../io/pass-table.ts"
+import { createPassTableApi } from "../io/nftables/pass-table.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { defineCollection } from "../kubernetes/client/connection/collections.ts"
 import { requestList } from "../kubernetes/client/connection/requests.ts"

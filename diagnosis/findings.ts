@@ -39,7 +39,10 @@ export function selectPathFindings(input: DiagnosisInput): readonly HealthFindin
 
   function isAboutService({ kind, nodes, pool: name, services }: HealthFinding) {
     // Such a fault can be limited to one address, or to one family of a pool. Only the speakers' verdicts show which.
-    if (kind === "node-fault") return listLastResorts(input).some(({ node }) => nodes?.includes(node))
+    const isLastResort = () => listLastResorts(input).some(({ node }) => nodes?.includes(node))
+    if (kind === "node-fault") return isLastResort()
+    if (kind === "node-not-forwarding")
+      return isLastResort() || endpoints.some(({ nodeName = "" }) => nodes?.includes(nodeName))
     if (name === undefined && services === undefined) return true
     return pool?.name.split(",").includes(name ?? "") || services?.includes(service.key)
   }

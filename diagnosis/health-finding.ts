@@ -11,6 +11,7 @@ type FindingKind =
   | "kube-proxy-down"
   | "forwarding-off"
   | "node-fault"
+  | "node-not-forwarding"
   | "no-net-raw"
   | "api-unreachable"
   | "gossip-cut"

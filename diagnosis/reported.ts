@@ -27,6 +27,12 @@ const explanations: readonly Explanation[] = [
     describe: (node) => `IP forwarding is off on ${node}`,
   },
   {
+    kind: "node-not-forwarding",
+    explains: ["endpoints-unreachable-from-node"],
+    cause: "forwarding-off",
+    describe: (node) => `IP forwarding is off on ${node}, so no other node reaches its Pods`,
+  },
+  {
     kind: "address-conflict",
     explains: ["client-requests-lost", "dns-unanswered"],
     cause: "address-used-by-another-host",

@@ -3,9 +3,9 @@ import { type Flow, type NatTables, portProtocols } from "../common/nat-tables.t
 import { entryFields as fields, visitEntries } from "./conntrack.ts"
 import { formatAddress } from "./ip-address.ts"
 import { readNestedAttribute } from "./netlink.ts"
-import { type Attributes, toHostOrder } from "./nftables.ts"
+import { type Attributes, toHostOrder } from "./netfilter.ts"
 import type { SyscallResult } from "./outcome.ts"
-import { families } from "./pass-rules.ts"
+import { families } from "./nftables/expressions.ts"
 
 const statusFlags = { seenReply: 2, dnat: 0x20 }
 const byProtocolFlag = 8

@@ -9,6 +9,8 @@ export const socketOption = {
   bindToDevice: 25,
   attachFilter: 26,
   forceSendBuffer: 32,
+  mark: 36,
+  memoryInfo: 55,
 } as const
 export const packetOption = { addMembership: 1, dropMembership: 2, statistics: 6, qdiscBypass: 20 } as const
 export const packetMembership = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const

@@ -1,8 +1,8 @@
 import type { HostAddress, HostNetworkConfigReader } from "../../common/host-network.ts"
-import type { ServiceKey } from "../../config/objects.ts"
+import type { EndpointSliceEntry, ServiceKey } from "../../config/objects.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import { findRange } from "../../decisions/allocation/pool-index.ts"
-import { getPoolScope } from "../../decisions/announcement/faults.ts"
+import { getPoolScope, podsScope } from "../../decisions/announcement/faults.ts"
 import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
 import { hasLocalTrafficPolicy, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 import { coversPeer } from "../../decisions/announcement/route.ts"
@@ -51,7 +51,15 @@ function readForwarding({ config, cache, bgp, health }: Inputs, host: Host) {
   }
 
   const routers = bgp.sessions.flatMap(({ name, address, state }) => (state === "established" ? { name, address } : []))
-  return { links, routers, isClosed, needsForwarding }
+  const isCutOff = ({ nodeName, addresses: [address = ""] }: EndpointSliceEntry) =>
+    nodeName === config.nodeName &&
+    !ownIps.has(address) &&
+    !isNodeIp(address) &&
+    isClosed({ family: address.includes(":") ? "ipv6" : "ipv4", names: devices })
+  const hasCutOffPods = () =>
+    Object.values(off).some(({ size }) => size === devices.length) &&
+    cache.records.keys().some((key) => listServingEndpoints(cache.endpoints.get(key)).some(isCutOff))
+  return { links, routers, isClosed, needsForwarding, hasCutOffPods }
 }
 
 /**
@@ -74,10 +82,13 @@ export function findForwardingFaults(inputs: Inputs, host: Host, only?: ServiceK
   return [...faults.values()]
 }
 
-/** Returns the scopes of the pools for which that would be so, whether or not this node announces their addresses. */
+/**
+ * Returns the scopes of the pools for which that would be so, whether or not this node announces their addresses.
+ * A node without such a pool may still have Pods that the other nodes' clients do not reach.
+ */
 export function listUnforwardedPools(inputs: Inputs, host: Host, { pools }: ConfigSnapshot): readonly number[] {
   const { config, cache } = inputs
-  const { links, routers, isClosed, needsForwarding } = readForwarding(inputs, host)
+  const { links, routers, isClosed, needsForwarding, hasCutOffPods } = readForwarding(inputs, host)
   const isOwn = ({ nodes }: { readonly nodes: ReadonlySet<string> }) => nodes.has(config.nodeName)
   const closed = [...pools.values()].flatMap(({ name, blocks, l2Advertisements, bgpAdvertisements }) =>
     [...Map.groupBy(blocks, ({ family }) => family)].flatMap(([family, own]) => {
@@ -97,7 +108,8 @@ export function listUnforwardedPools(inputs: Inputs, host: Host, { pools }: Conf
     const own = ips.map((ip) => `${findRange(pools, ip)?.name} ${getIpFamily(ip)}`).filter((pool) => unused.has(pool))
     if (own.length > 0 && needsForwarding(key)) for (const pool of own) unused.delete(pool)
   }
-  return closed.flatMap(({ pool, scope }) => (unused.has(pool) ? [] : scope))
+  const scopes = closed.flatMap(({ pool, scope }) => (unused.has(pool) ? [] : scope))
+  return scopes.length === 0 && hasCutOffPods() ? [podsScope] : scopes
 }
 
 const listLinks = (addresses: readonly HostAddress[]): readonly Link[] =>

@@ -45,7 +45,8 @@ export function publishServed({ served, cache, view, layer2, pending }: ServedIn
   const { state, changed } = served
   if (!state.isPublished) for (const ip of state.entries.keys()) changed.add(ip)
   for (const ip of takeSetValues(changed)) state.set(ip, collectServed(ip, cache, view))
-  state.commit({ isConnected: cache.connection?.connected !== false, nodeIps: listNodeIps(view.nodes) })
+  const zone = view.nodes.get(view.nodeName)?.labels["topology.kubernetes.io/zone"]
+  state.commit({ zone, nodeIps: listNodeIps(view.nodes) })
 }
 
 const listNodeIps = memoize((nodes: ClusterView["nodes"]): readonly Ip[] =>
@@ -62,18 +63,18 @@ function collectServed(ip: Ip, cache: AnnouncerCache, view: ClusterView): Served
   })
   if (parts.length === 0) return undefined
 
-  const isHere = parts.some(
+  const isRouted = parts.some(({ outcome }) => listAnnouncedAddresses(outcome.announcement, "bgp")?.includes(ip))
+  const isAnswered = parts.some(
     ({ outcome: { announcement } }) =>
-      listAnnouncedAddresses(announcement, "bgp")?.includes(ip) ||
-      (announcement?.layer2?.interfacesMissing === false &&
-        listAnnouncedAddresses(announcement, "layer2")?.includes(ip)),
+      announcement?.layer2?.interfacesMissing === false && listAnnouncedAddresses(announcement, "layer2")?.includes(ip),
   )
   const isElsewhere = parts.some(
     ({ outcome: { leader = view.nodeName, layer2Ips } }) => leader !== view.nodeName && layer2Ips.includes(ip),
   )
   return {
     services: parts.map(({ service, endpoints }) => ({ service, endpoints })),
-    announced: isHere ? "here" : isElsewhere ? "elsewhere" : "no",
+    isRouted,
+    announced: isRouted || isAnswered ? "here" : isElsewhere ? "elsewhere" : "no",
     isLeased: getIpFamily(ip) === "ipv4" && findRange(view.snapshot.pools, ip)?.hasSource === true,
   }
 }

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
-import type { NetworkError } from "../../common/host-network.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { PassCounts, PassEntry, PassLink, PassTableApi } from "../../common/pass-table.ts"
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
@@ -20,14 +19,8 @@ import { mapPeerMacs, type Peer, type Segment } from "../../decisions/draining/s
 import { type Bypass, classifyFailure, type DrainingProblem, type LinkStatus } from "../../decisions/draining/status.ts"
 import { type Trial, Trials } from "../../decisions/draining/trials.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import { Keeper } from "../keeper.ts"
 
-/**
- * Any write makes a running `iptables-save` start again, and kube-proxy waits for that. So changes of Pods are gathered for
- * this long. A failed write is repeated as seldom, because each may make the kernel search for modules.
- */
-export const gatherMs = 10_000
-/** The table's lease is 90 s. */
-export const renewMs = 30_000
 const maxSilent = 10
 
 interface KnownAddress extends DrainingAddress {
@@ -73,24 +66,18 @@ export class TableKeeper {
   /** True if the next round is to make the probes frequent. */
   #isStirred = false
   #busyUntilMs = 0
-  /** The addresses to write. */
-  readonly #changed = new Set<Ip>()
-  /** False while only their Pods have changed. */
-  #isUrgent = false
+  readonly #table: Keeper<PassLink, PassEntry>
   /** True if the nodes have changed since the last write. That can concern each address. */
   #hasNewPeers = true
   /** True if an address has moved while its Pods waited. Their connections would be reset until the next write. */
   isOverdue = false
-  /** Undefined while the kernel has no table of this keeper. */
-  #written: PassLink | undefined
-  #writtenMs = Number.NEGATIVE_INFINITY
-  #failure: NetworkError | undefined
   #packets: PassCounts | undefined
 
   /** Continues with the hops that the previous speaker left. Starting without them would reset the connections that they carry. */
   constructor(self: string, api: PassTableApi, segment: Segment, addresses: Iterable<readonly [Ip, DrainingAddress]>) {
     this.#self = self
     this.#api = api
+    this.#table = new Keeper(api)
     this.#segment = segment
     const left = api.readHops()
     const names = new Map<string, string>(this.#listLivePeers().map(({ address, name }) => [address, name]))
@@ -107,14 +94,14 @@ export class TableKeeper {
     const known = address && { ...address, recent: updateRecent(recent, address.announcers) }
     const before = this.#addresses.get(ip)
     const isUrgent = !isDeepStrictEqual(selectUrgent(before), selectUrgent(known))
-    this.#isUrgent ||= isUrgent
+    this.#table.isUrgent ||= isUrgent
     this.#isStirred ||= isUrgent
     this.#trials.set(ip, this.#segment.addresses.includes(ip) ? [] : (address?.tcpPorts ?? []))
-    this.isOverdue ||= isUrgent && this.#changed.has(ip)
+    this.isOverdue ||= isUrgent && this.#table.changed.has(ip)
     this.#tally(before, -1)
     this.#tally(known, 1)
     setOrDelete(this.#addresses, ip, known)
-    this.#changed.add(ip)
+    this.#table.changed.add(ip)
   }
 
   #tally(address: KnownAddress | undefined, step: 1 | -1): void {
@@ -127,8 +114,6 @@ export class TableKeeper {
 
   setSegment(segment: Segment): void {
     if (isDeepStrictEqual(segment, this.#segment)) return
-    // The rules name the interface.
-    if (segment.interfaceIndex !== this.#segment.interfaceIndex) this.#written = undefined
     this.#segment = segment
     this.#hasNewPeers = true
     const live = new Set<string>(this.#listLivePeers().map(({ address }) => address))
@@ -137,38 +122,25 @@ export class TableKeeper {
 
   /** Writes the table if a change cannot wait, or if its time has come. That is the same for all tables. */
   write(nowMs: number): void {
-    const isIdle = this.#changed.size === 0 && this.#failure === undefined
-    const isDue = nowMs >= getNextMultiple(this.#writtenMs, isIdle ? renewMs : gatherMs)
-    if (!(isDue || (this.#isDirty() && this.#failure === undefined))) return
+    const table = this.#table
+    table.isUrgent ||= this.#hasNewPeers
+    if (!table.isDue(nowMs)) return
     const { interfaceIndex, interfaceName, peers } = this.#segment
-    const before = this.#written
     const link =
-      before !== undefined && !this.#hasNewPeers
-        ? before
+      table.head !== undefined && !this.#hasNewPeers
+        ? table.head
         : { interfaceIndex, interfaceName, nodes: peers.map(({ address }) => address), peers: mapPeerMacs(peers) }
-    const plan = this.#createPlanner()
-    const planAll = (ips: Iterable<Ip>) => new Map(Array.from(ips, (ip) => [ip, plan(ip)]))
-    const changed = this.#hasNewPeers ? [...this.#addresses.keys(), ...this.#changed] : this.#changed
-    let result = before && this.#api.update(link, planAll(changed))
-    // Somebody may have changed the table.
-    if (!result?.ok) result = this.#api.create(link, planAll(this.#addresses.keys()))
-    // The old hops would stay in effect although nobody checks them.
-    if (!result.ok) this.remove()
-    else this.#written = link
-    this.#failure = result.ok ? undefined : result.error
-    this.#writtenMs = nowMs
-    this.#changed.clear()
-    this.#hasNewPeers = this.#isUrgent = this.isOverdue = false
+    if (this.#hasNewPeers) for (const ip of this.#addresses.keys()) table.changed.add(ip)
+    table.write(link, { keys: () => this.#addresses.keys(), get: this.#createPlanner() }, nowMs)
+    if (table.failure !== undefined) this.#packets = undefined
+    this.#hasNewPeers = this.isOverdue = false
   }
 
-  #isDirty(): boolean {
-    return this.#hasNewPeers || this.#isUrgent
-  }
-
-  #createPlanner(): (ip: Ip) => PassEntry | undefined {
+  #createPlanner(): (address: string) => PassEntry | undefined {
     const isAll = visitsAll(this.#segment.peers)
     const reachable = new Map(this.#listReachable().map(({ name, address }) => [name, address]))
-    return (ip) => {
+    return (address) => {
+      const ip = address as Ip
       const known = this.#addresses.get(ip)
       // Other nodes connect to the host at such an address. Passed to them, their own packets would not come back.
       if (known === undefined || this.#segment.addresses.includes(ip)) return undefined
@@ -199,7 +171,7 @@ export class TableKeeper {
     const due = this.#listProbeDelays(nowMs).flatMap(({ peer, delayMs }) => (delayMs <= slackMs ? peer : []))
     const trial = due.length === 0 && this.#answered.length > 0 ? this.#trials.next() : undefined
     this.#round = { peers: trial ? this.#answered : due, trial, sentMs: nowMs }
-    const { interfaceIndex = 0, nodes = [] } = this.#written ?? {}
+    const { interfaceIndex = 0, nodes = [] } = this.#table.head ?? {}
     return this.#round.peers.map(({ address }) => ({ interfaceIndex, node: nodes.indexOf(address) + 1, trial }))
   }
 
@@ -211,7 +183,7 @@ export class TableKeeper {
     const isAll = visitsAll(this.#segment.peers)
     const isBusy = this.#isStirred || nowMs < this.#busyUntilMs
     // Without a carrier, a probe would start an ARP request whose retry, a second later, all traffic to that node waits for.
-    const canProbe = this.#written !== undefined && this.#segment.isUp
+    const canProbe = this.#table.head !== undefined && this.#segment.isUp
     return (canProbe ? this.#listLivePeers() : []).map((peer) => ({
       peer,
       delayMs: getProbeDelayMs(peer, this.#getRecord(peer), this.#isNeeded(peer, isAll), isBusy, nowMs),
@@ -221,14 +193,9 @@ export class TableKeeper {
   checkProbes(nowMs: number): void {
     const { peers = [], trial, sentMs = nowMs } = this.#round ?? {}
     this.#answered = []
-    if (this.#written === undefined) return
+    if (this.#table.head === undefined) return
     const read = this.#api.read()
-    if (!read.ok) {
-      // A reload of the host's firewall deletes all tables, and may bring back an old copy.
-      this.#written = undefined
-      this.#hasNewPeers = true
-      return
-    }
+    if (!read.ok) return this.#table.lose()
     const { packets, answeredAgoMs } = read.value
     this.#isStirred ||= packets.passed > (this.#packets?.passed ?? 0)
     this.#packets = packets
@@ -240,8 +207,8 @@ export class TableKeeper {
       for (const peer of probed) this.#records.set(peer.address, { ...this.#getRecord(peer), checkedMs: nowMs })
       const missed = probed.filter((peer) => nowMs - getAgoMs(peer) < sentMs - slackMs).map(({ name }) => name)
       if (!this.#trials.record(trial, new Set(missed))) return
-      this.#changed.add(trial.address)
-      this.#isUrgent = this.#isStirred = true
+      this.#table.changed.add(trial.address)
+      this.#table.isUrgent = this.#isStirred = true
       return
     }
 
@@ -259,7 +226,7 @@ export class TableKeeper {
   }
 
   get hasTable(): boolean {
-    return this.#written !== undefined
+    return this.#table.head !== undefined
   }
 
   get interfaceIndex(): number {
@@ -270,24 +237,24 @@ export class TableKeeper {
 
   remove(): void {
     this.#api.remove()
-    this.#written = undefined
+    this.#table.head = undefined
     this.#packets = undefined
   }
 
   /** Returns true if the table has all hops that it is going to get for now. */
   isSettled(): boolean {
-    if (this.#failure !== undefined) return true
+    if (this.#table.failure !== undefined) return true
     const isProbing = this.#segment.isUp && this.#listLivePeers().some((peer) => isUndecided(this.#getRecord(peer)))
-    return !this.#isDirty() && !isProbing
+    return !this.#hasNewPeers && !this.#table.isUrgent && !isProbing
   }
 
   /** Counts the connections whose source `isClient` accepts, unless a move resets them anyway. Undefined if that fails. */
   countConnections(isClient: (source: string, interfaceIndex: number) => boolean): number | undefined {
-    if (this.#written === undefined) return this.isSettled() ? 0 : undefined
+    if (this.#table.head === undefined) return this.isSettled() ? 0 : undefined
     const plan = this.#createPlanner()
     let count = 0
     const scanned = this.#api.scanConnections((source, destination, state) => {
-      const isOpen = state === "established" && plan(destination as Ip)?.hops.length
+      const isOpen = state === "established" && plan(destination)?.hops.length
       if (isOpen && isClient(source, this.#segment.interfaceIndex)) count++
       return false
     })
@@ -303,7 +270,7 @@ export class TableKeeper {
       family: this.#segment.family,
       interface: this.#segment.interfaceName,
       problem: this.#findProblem(bypass),
-      reachable: this.#written === undefined ? 0 : this.#listReachable().length,
+      reachable: this.#table.head === undefined ? 0 : this.#listReachable().length,
       silent: silent.slice(0, maxSilent).map(({ name }) => name),
       skipped: visitsAll(this.#segment.peers) ? 0 : this.#skipped,
       packets: this.#packets,
@@ -311,7 +278,7 @@ export class TableKeeper {
   }
 
   #findProblem(bypass: Bypass | undefined): DrainingProblem | undefined {
-    if (this.#failure !== undefined) return classifyFailure(this.#failure)
+    if (this.#table.failure !== undefined) return classifyFailure(this.#table.failure)
     if (bypass !== undefined) return bypass
     if (this.#listReachable().length > 0) return this.#trials.findProblem()
     const peers = this.#listLivePeers().filter(({ state }) => state === "up")

@@ -9,8 +9,8 @@ export const servedTopic: MapTopic<ServedUpdate> = { name: "served", isMap: true
 export const natTopic: Topic<NatReport> = { name: "nat-report" }
 
 export interface ServedHeader {
-  /** False while the watches have lost the API server. */
-  readonly isConnected: boolean
+  /** This Node's label `topology.kubernetes.io/zone`. */
+  readonly zone: string | undefined
   /** The addresses of all Nodes. */
   readonly nodeIps: readonly Ip[]
 }

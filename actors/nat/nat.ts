@@ -1,17 +1,17 @@
-import { isDeepStrictEqual } from "node:util"
-import { setOrDelete, takeSetValues } from "../../common/collections.ts"
-import type { NetworkInterface } from "../../common/host-network.ts"
-import type { AvoidedPort, Flow, NatTables, NatTablesOpener, PingRules, Sources } from "../../common/nat-tables.ts"
+import { takeSetValues } from "../../common/collections.ts"
+import type { NetworkError, NetworkInterface } from "../../common/host-network.ts"
+import type { NatTables, NatTablesOpener, PingHead, Sources } from "../../common/nat-tables.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import { getNextMultiple } from "../../decisions/draining/probes.ts"
 import type { ServedAddress } from "../../decisions/nat/address.ts"
-import { type AvoidancePlan, formatPort, planAvoidance } from "../../decisions/nat/avoidance.ts"
 import { decidePing, planPing } from "../../decisions/nat/ping.ts"
 import {
   describeAvoidance,
   describeNatProblem,
+  describeUnproven,
   findOtherProxy,
+  maxLimited,
   type NatProblem,
   type NatStatus,
 } from "../../decisions/nat/status.ts"
@@ -22,8 +22,10 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import { healthTopic, type NodeHealth } from "../node-health/messages.ts"
 import { deadNodesTopic, noVerdicts, type OwnVerdicts } from "../node-watch/messages.ts"
-import { NatKeeper } from "./keeper.ts"
+import { type PeersReport, peersReportTopic, type PeersStatus } from "../peers/messages.ts"
+import { Avoider } from "./avoider.ts"
 import { natTopic, type RemoveNatTables, type ServedHeader, type ServedUpdate, servedTopic } from "./messages.ts"
+import { NatTable } from "./table.ts"
 
 export interface NatConfig {
   readonly nodeName: string
@@ -34,71 +36,68 @@ export interface NatConfig {
   readonly ping: "on" | "off"
 }
 
-type Message = ServedUpdate | OwnVerdicts | NodeHealth | RemoveNatTables | { readonly kind: "round-due" | "change-due" }
+type Message =
+  | ServedUpdate
+  | OwnVerdicts
+  | NodeHealth
+  | PeersReport
+  | RemoveNatTables
+  | { readonly kind: "round-due" | "change-due" }
 type Context = ActorContext<Message>
 
 interface FamilyTables {
-  readonly family: IpFamily
   readonly forgetFlows: NatTables["forgetFlows"]
-  readonly avoidance: NatKeeper<readonly AvoidedPort[]>
-  readonly ping: NatKeeper<PingRules>
+  readonly avoider: Avoider
+  readonly ping: NatTable<PingHead, Sources>
+  readonly loop: NatTable<readonly string[], true>
+  /** The addresses whose running pings must meet the rules again. */
+  readonly stalePings: Set<string>
 }
 
 interface NatState {
   readonly config: NatConfig
-  readonly tables: readonly FamilyTables[]
+  readonly tables: Readonly<Record<IpFamily, FamilyTables>>
   readonly served: DesiredStateReplica<ServedHeader, Ip, ServedAddress>
-  /** The addresses that answer ping, unless a node has them. */
-  readonly pinged: Map<Ip, Sources>
-  /** The addresses without source ranges that `pinged` has gained or lost since the last round. */
-  readonly toggled: Set<Ip>
-  /** What the rules for ping were last planned from. Undefined if source ranges have changed since. */
-  pingInputs: unknown
-  readonly pingPlans: Map<IpFamily, PingRules | undefined>
+  nodeIps: ReadonlySet<string>
+  /** The addresses of all Nodes and of this one's interfaces. Their kernels answer ping themselves. */
+  hostIps: ReadonlySet<string>
   verdicts: OwnVerdicts
-  plan: AvoidancePlan
-  /** The nodes whose answered UDP flows have moved. */
-  moved: readonly string[]
+  sessions: PeersStatus["sessions"]
   /** The nodes that the history has as avoided. The value is true if an Event says so too. */
   readonly recorded: Map<string, boolean>
-  disconnectedMs: number | undefined
   isKubeProxyUp: boolean
   status: NatStatus | undefined
   isRemoved: boolean
 }
 
-/** A round only reads, unless something has changed. It divides the times at which draining writes. */
+/** A round only reads, unless something has changed. It divides the times at which the keepers write. */
 const roundMs = 2_000
 /** A stream of changes shares its writes. */
 const pauseMs = 400
-/** After this long without the API server, a living Pod's address may belong to another Pod. */
-const freshMs = 120_000
-const noPlan: AvoidancePlan = { ports: [], pods: new Map(), nodes: new Map() }
+const families = ["ipv4", "ipv6"] as const
 
-/** Owns the nftables tables that avoid the Pods of dead nodes, and that answer ping. `io/nat-tables.ts` writes them. */
+/** Owns the nftables tables that avoid Pods, answer ping, and end the loop of a closed port. `io/nftables/` writes them. */
 export const natActor: Actor<NatConfig, NatState, Message> = {
   kind: "nat",
   start(config, context) {
     context.subscribe(servedTopic)
     context.subscribe(deadNodesTopic, noVerdicts)
     context.subscribe(healthTopic)
-    const tables = (["ipv4", "ipv6"] as const).map((family) => {
-      const { avoidance, ping, forgetFlows } = config.openTables(family)
-      return { family, forgetFlows, avoidance: new NatKeeper(avoidance), ping: new NatKeeper(ping) }
-    })
+    context.subscribe(peersReportTopic)
+    function open(family: IpFamily): FamilyTables {
+      const kernel = config.openTables(family)
+      const [ping, loop] = [new NatTable(kernel.ping), new NatTable(kernel.loop)]
+      return { forgetFlows: kernel.forgetFlows, avoider: new Avoider(kernel), ping, loop, stalePings: new Set() }
+    }
     return {
       config,
-      tables,
+      tables: { ipv4: open("ipv4"), ipv6: open("ipv6") },
       served: new DesiredStateReplica(),
-      pinged: new Map(),
-      toggled: new Set(),
-      pingInputs: undefined,
-      pingPlans: new Map(),
+      nodeIps: new Set(),
+      hostIps: new Set(),
       verdicts: noVerdicts,
-      plan: noPlan,
-      moved: [],
+      sessions: [],
       recorded: new Map(),
-      disconnectedMs: undefined,
       isKubeProxyUp: false,
       status: undefined,
       isRemoved: false,
@@ -120,6 +119,9 @@ function handle(state: NatState, message: Message, context: Context): void {
     case "node-health":
       state.isKubeProxyUp ||= message.isKubeProxyUp === true
       return
+    case "peers-report":
+      state.sessions = message.status.sessions
+      return
     case "round-due":
       return runRound(state, context)
     case "change-due":
@@ -127,9 +129,9 @@ function handle(state: NatState, message: Message, context: Context): void {
       return
     case "remove-nat-tables":
       state.isRemoved = true
-      for (const tables of state.tables) {
-        tables.avoidance.keep(undefined, getNowMs(context))
-        keepPing(tables, undefined, context)
+      for (const { avoider, ping, loop, forgetFlows } of Object.values(state.tables)) {
+        for (const table of [avoider.table, ping, loop]) table.keep(undefined, getNowMs(context))
+        if (ping.entries.size > 0) forgetFlows("ping", ({ address }) => ping.entries.has(address))
       }
       return context.send(message.replyTo, { kind: "done" })
   }
@@ -138,18 +140,22 @@ function handle(state: NatState, message: Message, context: Context): void {
 const getNowMs = ({ environment }: Context): number => environment.clock.monotonicMs()
 
 function onServed(state: NatState, { update }: ServedUpdate, context: Context): void {
-  const { served, pinged, config } = state
-  for (const ip of served.apply(update).keys()) {
-    const sources = config.ping === "on" ? decidePing(ip, served.entries.get(ip)) : undefined
-    const before = pinged.get(ip)
-    if (isDeepStrictEqual(sources, before)) continue
-    if (Array.isArray(sources) || Array.isArray(before)) state.pingInputs = undefined
-    else state.toggled.add(ip)
-    setOrDelete(pinged, ip, sources)
+  for (const ip of state.served.apply(update).keys()) {
+    state.tables[getIpFamily(ip)].avoider.setAddress(ip, state.served.entries.get(ip))
+    planAddress(state, ip)
   }
-  state.disconnectedMs = served.header?.isConnected ? undefined : (state.disconnectedMs ?? getNowMs(context))
-  const hasChanged = state.pingInputs === undefined || state.toggled.size > 0
-  if (hasChanged || state.verdicts.nodes.length > 0) handle(state, { kind: "change-due" }, context)
+  if (update.header !== undefined) state.nodeIps = new Set(update.header.nodeIps)
+  const hasChanged = Object.values(state.tables).some(({ ping, loop }) => ping.isUrgent || loop.isUrgent)
+  if (hasChanged || state.status === undefined || state.verdicts.groups.length > 0)
+    handle(state, { kind: "change-due" }, context)
+}
+
+function planAddress({ config, tables, served, hostIps }: NatState, ip: Ip): void {
+  const { ping, loop, stalePings } = tables[getIpFamily(ip)]
+  const address = hostIps.has(ip) ? undefined : served.entries.get(ip)
+  const wasPinged = ping.head !== undefined && ping.entries.has(ip)
+  if (ping.set(ip, config.ping === "on" ? decidePing(ip, address) : undefined) && wasPinged) stalePings.add(ip)
+  loop.set(ip, address?.isRouted || undefined)
 }
 
 function runRound(state: NatState, context: Context): void {
@@ -160,10 +166,20 @@ function runRound(state: NatState, context: Context): void {
   const interfaces = context.environment.packets.interfaces("cached")
   if (!interfaces.ok) return
 
+  const before = state.hostIps
+  const own = interfaces.value.flatMap(({ addresses }) => addresses.map(({ address }) => address))
+  state.hostIps = state.nodeIps.union(new Set(own))
+  for (const ip of before.symmetricDifference(state.hostIps)) planAddress(state, ip as Ip)
+
   const avoidance = avoidDeadPods(state, interfaces.value, context)
-  const ping = answerPing(state, interfaces.value, context)
+  const ping = answerPing(state, interfaces.value, nowMs)
+  const links = listRouterLinks(state, interfaces.value, context)
+  for (const { loop } of Object.values(state.tables)) loop.keep(links.length > 0 ? links : undefined, nowMs)
+
   logProblem("the Pods of dead nodes are not avoided", state.status?.avoidance.problem, avoidance.problem, context)
   logProblem("Service addresses do not answer ping", state.status?.ping.problem, ping.problem, context)
+  for (const node of new Set(avoidance.unproven).difference(new Set(state.status?.avoidance.unproven)))
+    context.log.info(describeUnproven([state.config.nodeName], node), { event: "avoidance", node })
   state.status = { avoidance, ping }
   record(state, avoidance.nodes, context)
   context.publish(natTopic, { kind: "nat-report", status: state.status })
@@ -174,85 +190,64 @@ function avoidDeadPods(
   interfaces: readonly NetworkInterface[],
   context: Context,
 ): NatStatus["avoidance"] {
-  const { config, served, verdicts, disconnectedMs, tables } = state
-  const nowMs = getNowMs(context)
+  const { config, served, verdicts, nodeIps } = state
   const obstacle =
     config.avoidance === "on" ? findOtherProxy(interfaces, state.isKubeProxyUp) : { rule: config.avoidance }
-  const plan = planAvoidance({
-    addresses: served.entries,
-    deadNodes: new Set(obstacle === undefined ? verdicts.nodes : []),
-    isFresh: nowMs - (disconnectedMs ?? nowMs) < freshMs,
-    before: state.plan.pods,
-    nowMs,
-  })
-  state.plan = plan
+  const deadGroups = new Set(obstacle === undefined ? verdicts.groups : [])
+  const avoiders = families.map((family) => state.tables[family].avoider)
+  for (const avoider of avoiders)
+    avoider.keep({ deadGroups, nodeIps, zone: served.header?.zone, nowMs: getNowMs(context) }, verdicts.givenUp)
 
-  const findNode = (flow: Flow) => plan.pods.get(formatPort(flow))?.get(flow.target)?.node
-  const givenUp = verdicts.givenUp.filter((node) => plan.nodes.has(node))
-  const isMoveDue = givenUp.some((node) => !state.moved.includes(node))
-  state.moved = givenUp
-  for (const { family, avoidance, forgetFlows } of tables) {
-    const ports = plan.ports.filter(({ address }) => getIpFamily(address as Ip) === family)
-    const isWritten = avoidance.keep(ports.length === 0 ? undefined : ports, nowMs)
-    if (avoidance.rules === undefined) continue
-    if (isWritten) forgetFlows("unanswered", (flow) => findNode(flow) !== undefined)
-    if (isMoveDue || (isWritten && givenUp.length > 0))
-      forgetFlows("udp", (flow) => givenUp.includes(findNode(flow) ?? ""))
-  }
-  const isActive = tables.some(({ avoidance }) => avoidance.rules !== undefined)
+  const plans = avoiders.flatMap(({ table, plans: own }) => (table.head === undefined ? [] : [...own.values()]))
+  const nodes = [...new Set(plans.values().flatMap(({ pods }) => pods.values().map(({ node }) => node)))].sort()
+  const limited = [...new Set(plans.flatMap((plan) => plan.limited))].sort().slice(0, maxLimited)
+  const isProven = avoiders.some((avoider) => avoider.isProven)
   return omitUndefined({
-    problem: obstacle ?? findFailure(tables.map(({ avoidance }) => avoidance)),
-    nodes: isActive ? [...plan.nodes.keys()].sort() : [],
+    problem: obstacle ?? findFailure(avoiders.map(({ table }) => table)),
+    nodes: isProven ? nodes : [],
+    unproven: isProven || nodes.length === 0 ? undefined : nodes,
+    limited: limited.length > 0 ? limited : undefined,
+    crowded: avoiders.some(({ isCrowded }) => isCrowded) || undefined,
   })
 }
 
-function answerPing(state: NatState, interfaces: readonly NetworkInterface[], context: Context): NatStatus["ping"] {
-  const { config, tables, pinged, pingPlans } = state
-  const { nodeIps = [] } = state.served.header ?? {}
-  const inputs = { interfaces, nodeIps }
-  const isPlanned = isDeepStrictEqual(inputs, state.pingInputs)
-  state.pingInputs = inputs
-  const toggled = Map.groupBy(takeSetValues(state.toggled), getIpFamily)
-  for (const one of tables) {
-    const { family } = one
-    const own = toggled.get(family) ?? []
-    const plan = (wanted: NatState["pinged"]) => planPing(family, wanted, interfaces, nodeIps)
-    const planOwn = () => plan(new Map(own.filter((ip) => pinged.has(ip)).map((ip) => [ip, "all"])))
-    const isKept = isPlanned && (own.length === 0 || togglePing(one, own, planOwn(), context))
-    if (!isKept) pingPlans.set(family, plan(pinged))
-    keepPing(one, pingPlans.get(family), context)
+function answerPing(state: NatState, interfaces: readonly NetworkInterface[], nowMs: number): NatStatus["ping"] {
+  const { config, tables, nodeIps } = state
+  for (const family of families) {
+    const { ping, stalePings, forgetFlows } = tables[family]
+    ping.keep(ping.entries.size > 0 ? planPing(family, interfaces, nodeIps) : undefined, nowMs)
+    // A running ping meets the rules only once, so its conntrack entry must go when its address changes.
+    const stale = new Set(takeSetValues(stalePings))
+    if (stale.size > 0 && ping.failure === undefined) forgetFlows("ping", ({ address }) => stale.has(address))
   }
+  const pings = families.map((family) => tables[family].ping)
+  const proxy = findOtherProxy(interfaces, true)
   return omitUndefined({
-    problem: config.ping === "on" ? findFailure(tables.map(({ ping }) => ping)) : { rule: config.ping },
-    addresses: tables.reduce((sum, { ping }) => sum + (ping.rules?.addresses.size ?? 0), 0),
+    problem: config.ping === "off" ? { rule: config.ping } : proxy?.rule === "ipvs" ? proxy : findFailure(pings),
+    addresses: pings.reduce((sum, { head, entries }) => sum + (head === undefined ? 0 : entries.size), 0),
   })
 }
 
-/** Changes the table in place. `part` is the plan for `ips` alone. Returns false if there is no table, or it may have to go. */
-function togglePing(tables: FamilyTables, ips: readonly Ip[], part: PingRules | undefined, context: Context): boolean {
-  const { addresses } = tables.ping.rules ?? {}
-  const isWanted = (ip: Ip) => part?.addresses.has(ip) === true
-  if (addresses === undefined) return false
-  const changed = ips.filter((ip) => isWanted(ip) !== addresses.has(ip))
-  const removed = new Set<string>(changed.filter((ip) => !isWanted(ip)))
-  if (removed.size === addresses.size) return false
-
-  for (const ip of changed) setOrDelete(addresses, ip, part?.addresses.get(ip))
-  if (changed.length > 0) tables.ping.toggle(changed, getNowMs(context))
-  if (removed.size > 0) tables.forgetFlows("ping", ({ address }) => removed.has(address))
-  return true
+/** Returns the interfaces through which this node reaches the routers of its sessions. */
+function listRouterLinks(
+  { sessions, tables }: NatState,
+  interfaces: readonly NetworkInterface[],
+  { environment: { host } }: Context,
+): readonly string[] {
+  if (Object.values(tables).every(({ loop }) => loop.entries.size === 0)) return []
+  // A session that is down counts too: with graceful restart, its router keeps the routes.
+  const names = sessions.flatMap(({ transport }) => {
+    if (transport.interface !== undefined) return transport.interface
+    const route = host?.reach(transport.remote.address, transport.vrf)
+    const link = route?.ok ? interfaces.find(({ index }) => index === route.value.interfaceIndex) : undefined
+    // A packet that arrives in a VRF has that device as its interface.
+    return link === undefined ? [] : [link.name, transport.vrf ?? link.name]
+  })
+  return [...new Set(names)].sort()
 }
 
-/** A running ping meets the rules only once, so its conntrack entry must go when its address changes. */
-function keepPing({ ping, forgetFlows }: FamilyTables, rules: PingRules | undefined, context: Context): void {
-  const before = ping.rules?.addresses
-  if (!ping.keep(rules, getNowMs(context)) || before === undefined) return
-  const isStale = (ip: string) => before.has(ip) && !isDeepStrictEqual(before.get(ip), rules?.addresses.get(ip))
-  if (before.keys().some(isStale)) forgetFlows("ping", ({ address }) => isStale(address))
-}
-
-function findFailure(keepers: readonly Pick<NatKeeper<unknown>, "failure">[]): NatProblem | undefined {
-  const failure = keepers.find((keeper) => keeper.failure !== undefined)?.failure
+function findFailure(tables: readonly { readonly failure: NetworkError | undefined }[]): NatProblem | undefined {
+  const failure = tables.find((table) => table.failure !== undefined)?.failure
   return failure && (failure.code === "EPERM" ? { rule: "no-net-admin" } : { rule: "failed", error: failure.message })
 }
 
@@ -267,7 +262,8 @@ function logProblem(
 }
 
 /** Only a node that announces an affected address writes an Event, so that a large cluster does not write one for each node. */
-function record({ config, recorded, plan, verdicts }: NatState, avoided: readonly string[], context: Context): void {
+function record(state: NatState, avoided: readonly string[], context: Context): void {
+  const { config, recorded, verdicts, tables, served } = state
   const { nodeName, api, history } = config
   const component = "metallb-speaker"
   function tell(type: "pods-avoided" | "avoidance-ended", node: string, message: string, reason?: string): void {
@@ -275,6 +271,15 @@ function record({ config, recorded, plan, verdicts }: NatState, avoided: readonl
     const entry = { atMs: context.environment.clock.wallMs(), type, node, ...(reason !== undefined && { reason }) }
     if (history !== undefined) context.send(history, { kind: "entry", entry })
   }
+  const affectsOwn = (node: string) =>
+    Object.values(tables).some(({ avoider }) =>
+      avoider.plans
+        .entries()
+        .some(
+          ([ip, { pods }]) =>
+            served.entries.get(ip)?.announced === "here" && pods.values().some((pod) => pod.node === node),
+        ),
+    )
 
   for (const [node, hasEvent] of recorded) {
     if (avoided.includes(node)) continue
@@ -289,7 +294,7 @@ function record({ config, recorded, plan, verdicts }: NatState, avoided: readonl
   for (const node of avoided) {
     const message = describeAvoidance(nodeName, node)
     if (!recorded.has(node)) tell("pods-avoided", node, message)
-    const isDue = plan.nodes.get(node) === true && recorded.get(node) !== true
+    const isDue = recorded.get(node) !== true && affectsOwn(node)
     if (isDue) api.recordNodeEvent({ node, type: "Warning", reason: "PodsAvoided", message, component })
     recorded.set(node, isDue || recorded.get(node) === true)
   }

@@ -38,19 +38,19 @@ export class GossipPortProber {
     return new Set(this.#open.keys())
   }
 
-  probe(node: string, target: TcpProbeTarget, onReply: () => void): void {
+  probe(node: string, target: TcpProbeTarget, onReply: (isAccepted: boolean) => void): void {
     const connection = this.#network.connectTcp(target, {
       opened: () => {
         this.forget(node)
         this.#open.set(node, connection)
         connection.end()
-        onReply()
+        onReply(true)
       },
       data: () => undefined,
       closed: (error) => {
         const isRefused = error?.code === "ECONNREFUSED"
         if (isRefused || this.#open.get(node) === connection) this.forget(node)
-        if (isRefused) onReply()
+        if (isRefused) onReply(false)
       },
     })
   }

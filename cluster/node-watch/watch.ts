@@ -25,6 +25,8 @@ export interface NodeWatchSchedule {
   readonly answeredMs: ReadonlyMap<string, number>
   /** When each unresponsive node stopped answering. A node is listed only after repeated and indirect probes have also failed. */
   readonly silentSinceMs: ReadonlyMap<string, number>
+  /** Those of them whose silence has lasted for the detection time. It yields both the report and this node's own verdict. */
+  readonly provenSilent: ReadonlySet<string>
   /** When the last full round ended. */
   readonly probedAllMs: number
   /** The place in `others` at which the next full round begins. In time, each node has had the chance to answer. */
@@ -111,6 +113,7 @@ export const initialNodeWatch: NodeWatchSchedule = {
   others: [],
   answeredMs: new Map(),
   silentSinceMs: new Map(),
+  provenSilent: new Set(),
   probedAllMs: Number.NEGATIVE_INFINITY,
   cursor: 0,
   responsive: new Set(),
@@ -149,6 +152,7 @@ export function withWatchedNodes(
     shorterMs: filterTimes(schedule.shorterMs, existingNodes),
     // A node that is no longer probed cannot answer, so its silence would keep the rounds thorough.
     silentSinceMs: filterTimes(schedule.silentSinceMs, probed),
+    provenSilent: schedule.provenSilent.intersection(probed),
   }
 }
 
@@ -170,8 +174,15 @@ export function applyHeartbeats(
   }
 }
 
-const planImmediateRound = ({ others }: NodeWatchSchedule): ProbeRound => ({
-  nodes: others.slice(0, maxProbed),
+/** In a large cluster, it also has as many of the further nodes that are silent, or `suspect`. */
+export const planImmediateRound = ({ others, silentSinceMs }: NodeWatchSchedule, ...suspect: string[]): ProbeRound => ({
+  nodes: [
+    ...others.slice(0, maxProbed),
+    ...others
+      .slice(maxProbed)
+      .filter((name) => silentSinceMs.has(name) || suspect.includes(name))
+      .slice(0, maxProbed),
+  ],
   isThorough: true,
   inMs: 0,
 })
@@ -185,14 +196,13 @@ function listFullRound({ others, cursor }: NodeWatchSchedule): readonly string[]
 /** Returns the nodes to probe next, and the delay until those probes are due. */
 export function planProbeRound(schedule: NodeWatchSchedule, nowMs: number): ProbeRound {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = schedule
-  const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
     if (silentSinceMs.values().some((sinceMs) => nowMs - sinceMs < schedule.detectionMs + newSilence.forMs))
       return { ...planImmediateRound(schedule), inMs: newSilence.pauseMs }
     const isRecent = [...silentSinceMs.values()].some(
       (sinceMs) => nowMs - sinceMs < schedule.detectionMs + longSilentMs,
     )
-    return { nodes: all, isThorough: true, inMs: isRecent ? silenceIntervalMs : longSilenceIntervalMs }
+    return { ...planImmediateRound(schedule), inMs: isRecent ? silenceIntervalMs : longSilenceIntervalMs }
   }
   const watched = others.slice(0, watchedNodes)
   const soonMs = nowMs + perNodeMs * Math.max(1, watched.length)
@@ -232,7 +242,7 @@ export function applyProbeResults(
     const hasNewSilence = silent.some((node) => !previous.silentSinceMs.has(node))
     return {
       schedule,
-      nextRound: hasNewSilence ? planImmediateRound(schedule) : planProbeRound(schedule, nowMs),
+      nextRound: hasNewSilence ? planImmediateRound(schedule, ...silent) : planProbeRound(schedule, nowMs),
     }
   }
 
@@ -241,16 +251,13 @@ export function applyProbeResults(
   const provenMs = requestedAtMs + probeRetryMs
   // A stalled node that does not answer may be cut off. Without it, a report could make a partition look like one dead node.
   const isConclusive = nodes.every((node) => answered.has(node) || !stalled.has(node))
-  const silentForMs = new Map(
-    [...silentSinceMs].flatMap(([node, sinceMs]) =>
-      // A node that answers heartbeats is alive, even if a firewall has closed its gossip port.
-      isConclusive && sinceMs + getDetectionMs(previous, node) <= provenMs && !previous.responsive.has(node)
-        ? [[node, nowMs - sinceMs - getDetectionMs(previous, node)]]
-        : [],
-    ),
-  )
+  const getDueMs = (node: string) => (silentSinceMs.get(node) ?? nowMs) + getDetectionMs(previous, node)
+  const provenSilent = new Set(silent.filter((node) => getDueMs(node) <= provenMs))
+  // A node that answers heartbeats is alive, even if a firewall has closed its gossip port.
+  const reported = isConclusive ? provenSilent.difference(previous.responsive) : []
+  const silentForMs = new Map(Array.from(reported, (node) => [node, nowMs - getDueMs(node)]))
 
-  const after = { ...schedule, silentSinceMs, hasReported: silentForMs.size > 0 }
+  const after = { ...schedule, silentSinceMs, provenSilent, hasReported: silentForMs.size > 0 }
   const nextRound = planProbeRound(after, nowMs)
   if (!after.hasReported && !previous.hasReported) return { schedule: after, nextRound }
   return { schedule: after, nextRound, report: { silentForMs, answered: nodes.filter((node) => answered.has(node)) } }

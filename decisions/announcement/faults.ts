@@ -11,6 +11,8 @@ type Protocol = "layer2" | "bgp"
 const getAddressScope = (ip: Ip): number => hashInterfaceName(ip) || 1
 export const getPoolScope = (protocol: Protocol, pool: string, family: IpFamily): number =>
   hashInterfaceName(`${protocol} ${pool} ${family}`) || 1
+/** It includes no address. It only tells the others to ask the node's Pods. */
+export const podsScope = hashInterfaceName("pods")
 export const wholeNode = 0
 
 /** Returns the scopes that include an address, the widest first. */

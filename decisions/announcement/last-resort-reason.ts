@@ -34,7 +34,7 @@ export function describeLastResort(reason: LastResortReason): string {
     case "unanswered":
       return "the node's ARP or NDP replies for some addresses do not reach the other speakers"
     case "not-forwarding":
-      return "IP forwarding is off on an interface on which the node would draw a pool's traffic"
+      return "IP forwarding is off on an interface on which traffic for Pods would arrive"
     case "no-kube-proxy":
       return "kube-proxy on the node keeps failing its health check"
     case "no-link-local":

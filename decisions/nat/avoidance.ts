@@ -1,134 +1,93 @@
-import { type AvoidedPort, type PortProtocol, portProtocols } from "../../common/nat-tables.ts"
-import type { EndpointSliceEntry, ParsedService, ServiceEndpoints } from "../../config/objects.ts"
-import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
-import { hasLocalTrafficPolicy, isEndpointReady, listServingEndpoints } from "../announcement/endpoints.ts"
-import { listSources, type ServedAddress } from "./address.ts"
+import { compareText } from "../../common/collections.ts"
+import type { AvoidedAddress } from "../../common/nat-tables.ts"
+import { maxSlicePorts, type ServiceKey } from "../../config/objects.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import type { ServedAddress } from "./address.ts"
+import { listPods, listPorts, type Pod, type ServicePort } from "./pods.ts"
 
-/** A Pod on a dead node, behind one port of a Service address. */
-interface DeadPod {
-  readonly node: string
+interface DeadPod extends Pick<Pod, "node" | "group"> {
   /** When it left the Service's endpoints. Absent while it is one of them. */
   readonly goneMs?: number
 }
 
-/** By `formatPort`, and then by the Pod's address. */
-type DeadPods = ReadonlyMap<string, ReadonlyMap<string, DeadPod>>
-
 export interface AvoidanceInput {
-  readonly addresses: ReadonlyMap<Ip, ServedAddress>
-  readonly deadNodes: ReadonlySet<string>
-  /** False if the Services may have changed unseen. */
-  readonly isFresh: boolean
-  /** From the last plan. */
-  readonly before: DeadPods
+  /** The values of `Pod.group` that do not answer. */
+  readonly deadGroups: ReadonlySet<string>
+  readonly nodeIps: ReadonlySet<string>
+  /** That of this node. */
+  readonly zone: string | undefined
   readonly nowMs: number
 }
 
 export interface AvoidancePlan {
-  readonly ports: readonly AvoidedPort[]
-  readonly pods: DeadPods
-  /** The nodes whose Pods are avoided. The value is true if this node announces one of the addresses. */
-  readonly nodes: ReadonlyMap<string, boolean>
+  readonly rules: AvoidedAddress
+  /** By address. */
+  readonly pods: ReadonlyMap<string, DeadPod>
+  /** The Services that have reached a limit. */
+  readonly limited: readonly ServiceKey[]
 }
 
 /** kube-proxy learns that a Pod has gone when this speaker does, but needs a while to write its rules. */
 export const lingerMs = 10_000
-/** More would delay the write. Further ports get only the drop. */
-export const maxDetourRules = 5_000
-/** Further ports are left to Kubernetes. */
-export const maxDeadPods = 20_000
+/** The pairs of a port and a living Pod, for one Service. Its further ports get only the drop. */
+export const maxTargets = 10_000
 
-interface Pod {
-  readonly address: Ip
-  readonly port: number
-  readonly endpoint: EndpointSliceEntry
-}
-
-export const formatPort = ({
-  address,
-  protocol,
-  port,
-}: Record<"address" | "protocol", string> & { readonly port: number }): string => `${address} ${protocol} ${port}`
-
-/** Decides which Pods get no new connections, and where the connections go instead. */
-export function planAvoidance(input: AvoidanceInput): AvoidancePlan {
-  const plan = {
-    ports: [] as AvoidedPort[],
-    pods: new Map<string, ReadonlyMap<string, DeadPod>>(),
-    nodes: new Map<string, boolean>(),
-  }
-  if (input.deadNodes.size === 0) return plan
-  let [detourRules, deadPods] = [0, 0]
-  for (const { id, service, pods, isHere } of listPorts(input.addresses)) {
-    const key = formatPort(id)
-    const living = pods.filter(({ endpoint }) => !input.deadNodes.has(endpoint.nodeName ?? ""))
-    const dead = findDeadPods(key, pods, living, input)
-    if (living.length === 0 || dead.size === 0 || plan.pods.has(key) || deadPods + dead.size > maxDeadPods) continue
-    deadPods += dead.size
-
-    const sources = listSources(service, id.address)
-    const rules = living.length + (sources === "all" ? 0 : sources.length)
-    const isRandom = service.hasAffinity !== true && pods.every(({ endpoint }) => endpoint.hintedZones === undefined)
-    const hasDetour = isRandom && input.isFresh && detourRules + rules <= maxDetourRules
-    if (hasDetour) detourRules += rules
-
-    const detour = { sources, pods: living.map(({ address, port }) => ({ address, port })) }
-    plan.ports.push({ ...id, dead: [...dead.keys()], ...(hasDetour && { detour }) })
-    plan.pods.set(key, dead)
-    for (const { node } of dead.values()) plan.nodes.set(node, isHere || plan.nodes.get(node) === true)
-  }
-  return plan
-}
-
-/** Yields each port for which kube-proxy chooses among the Pods of all nodes. */
-function* listPorts(addresses: AvoidanceInput["addresses"]) {
-  for (const [address, { services, announced }] of addresses)
-    for (const { service, endpoints } of services) {
-      if (hasLocalTrafficPolicy(service)) continue
-      for (const [index, { protocol, port }] of service.ports.entries()) {
-        if (!Object.hasOwn(portProtocols, protocol)) continue
-        const id = { address, protocol: protocol as PortProtocol, port }
-        yield { id, service, pods: listPods(address, service, index, endpoints), isHere: announced === "here" }
-      }
-    }
-}
-
-/** Lists what kube-proxy chooses from: the ready Pods or, if there is none, those that terminate and still serve. */
-function listPods(
+/** Decides which Pods of an address get no new connections, and where the connections go instead. `before` is its last plan. */
+export function planAvoidance(
   ip: Ip,
-  service: ParsedService,
-  index: number,
-  endpoints: ServiceEndpoints | undefined,
-): readonly Pod[] {
-  const [name, protocol] = [service.portNames?.[index] ?? "", service.ports[index]?.protocol]
-  const serving = listServingEndpoints(endpoints).flatMap((endpoint) => {
-    const address = parseIp(endpoint.addresses[0] ?? "")
-    const port = endpoint.ports?.find((one) => one.name === name && one.protocol === protocol)?.port
-    return address !== undefined && port && getIpFamily(address) === getIpFamily(ip) ? { address, port, endpoint } : []
-  })
-  const ready = serving.filter(({ endpoint }) => isEndpointReady(endpoint))
-  // A Pod can be in two slices for a moment.
-  return [...new Map((ready.length > 0 ? ready : serving).map((pod) => [`${pod.address} ${pod.port}`, pod])).values()]
+  { services }: ServedAddress,
+  before: AvoidancePlan | undefined,
+  input: AvoidanceInput,
+): AvoidancePlan | undefined {
+  const parts = services.map((served) => ({ served, pods: listPods(ip, served, input.nodeIps) }))
+  const all = parts.flatMap(({ pods }) => pods)
+  const dead = findDeadPods(all, before, input)
+  if (dead.size === 0) return undefined
+
+  const ports = new Map<string, AvoidedAddress["ports"][number]>()
+  const limited = new Set<ServiceKey>()
+  for (const { served, pods } of parts) {
+    const { key, hasAffinity = false } = served.service
+    const living = listPorts(served, pods.toSorted(byAddress))
+      .map((port) => ({ ...port, targets: selectTargets(port, dead, input.zone) }))
+      .filter(({ targets }) => targets.length > 0)
+    let count = 0
+    for (const { protocol, port, targets } of living) {
+      count += targets.length
+      if (count > maxTargets || served.service.ports.length > maxSlicePorts) limited.add(key)
+      const plain = count > maxTargets ? [] : targets.map((one) => ({ address: one.address, port: one.port }))
+      ports.getOrInsert(`${protocol} ${port}`, { protocol, port, isSticky: hasAffinity, targets: plain })
+    }
+  }
+  if (ports.size === 0) return undefined
+
+  const hasHints = all.some(({ endpoint }) => endpoint.hintedZones !== undefined)
+  const isRandom = !hasHints && services.every(({ service }) => service.hasAffinity !== true)
+  const living = new Set(all.flatMap(({ address }) => (isRandom && !dead.has(address) ? address : [])))
+  const rules = { dead: [...dead.keys()], living: [...living], ports: [...ports.values()] }
+  return { rules, pods: dead, limited: [...limited] }
+}
+
+/** With the same order, all nodes give a sticky client the same Pod. */
+const byAddress = (a: Pod, b: Pod) => compareText(a.address, b.address)
+
+/** Returns what kube-proxy will choose from, once Kubernetes has removed the dead Pods. It follows hints only if all Pods have them. */
+function selectTargets({ targets }: ServicePort, dead: AvoidancePlan["pods"], zone: string | undefined) {
+  const living = targets.filter(({ address }) => !dead.has(address))
+  const near = living.filter(({ pod }) => zone !== undefined && pod.endpoint.hintedZones?.includes(zone))
+  return near.length > 0 && living.every(({ pod }) => pod.endpoint.hintedZones !== undefined) ? near : living
 }
 
 function findDeadPods(
-  key: string,
   pods: readonly Pod[],
-  living: readonly Pod[],
-  { deadNodes, before, nowMs }: AvoidanceInput,
-): ReadonlyMap<string, DeadPod> {
+  before: AvoidancePlan | undefined,
+  { deadGroups, nowMs }: AvoidanceInput,
+): AvoidancePlan["pods"] {
   const dead = new Map<string, DeadPod>()
-  for (const [address, { node, goneMs = nowMs }] of before.get(key) ?? [])
-    if (deadNodes.has(node) && nowMs - goneMs < lingerMs) dead.set(address, { node, goneMs })
-
-  // With hints, kube-proxy chooses only among the Pods of its zone, and these must not all be dropped.
-  const zones = new Set(living.flatMap(({ endpoint }) => endpoint.hintedZones ?? []))
-  for (const { address, endpoint } of pods) {
-    const { nodeName: node = "", hintedZones = [] } = endpoint
-    if (deadNodes.has(node) && hintedZones.every((zone) => zones.has(zone))) dead.set(address, { node })
-    else dead.delete(address)
-  }
+  for (const [address, { node, group, goneMs = nowMs }] of before?.pods ?? [])
+    if (deadGroups.has(group) && nowMs - goneMs < lingerMs) dead.set(address, { node, group, goneMs })
+  for (const { address, node, group } of pods) if (deadGroups.has(group)) dead.set(address, { node, group })
   // A Pod's successor on another node can have its address.
-  for (const { address } of living) dead.delete(address)
+  for (const { address, group } of pods) if (!deadGroups.has(group)) dead.delete(address)
   return dead
 }

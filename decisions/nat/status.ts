@@ -8,6 +8,12 @@ export interface NatStatus {
     readonly problem?: NatProblem
     /** The nodes whose Pods it avoids now. */
     readonly nodes: readonly string[]
+    /** The nodes for which it has rules that have seen no connection yet. Absent if there are none. */
+    readonly unproven?: readonly string[]
+    /** The first Services that have too many ports or Pods. Absent if there are none. */
+    readonly limited?: readonly string[]
+    /** Set if an address has had more new clients than the rules remember. */
+    readonly crowded?: true
   }
   readonly ping: {
     readonly problem?: NatProblem
@@ -15,6 +21,8 @@ export interface NatStatus {
     readonly addresses: number
   }
 }
+
+export const maxLimited = 10
 
 export type NatProblem =
   | { readonly rule: "off" | "no-gossip" | "no-net-admin" | "ipvs" }
@@ -55,4 +63,7 @@ export function describeNatProblem(problem: NatProblem): string {
 }
 
 export const describeAvoidance = (by: string, node: string): string =>
-  `${by} gets no response from ${node}, and sends no new connection for a LoadBalancer address to its Pods`
+  `${by} gets no response from the Pods of ${node}, and sends them no new connection for a LoadBalancer address`
+
+export const describeUnproven = (by: readonly string[], node: string): string =>
+  `the Pods of ${node} do not answer ${by.join(", ")}. Whether they are avoided there is unknown, because the rules have seen no connection that kube-proxy has translated`

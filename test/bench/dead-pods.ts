@@ -2,8 +2,10 @@
 // defaults of its chart. Each loss is seen by several clients at once, one for each row. Needs the prerequisites of
 // `npm run cluster` and Debian's `conntrack`. A run takes two minutes:
 //
-//     node bin/with-node.mjs test/bench/dead-pods.ts [--runs 5] [--clusters bfd,no-bfd,two-nodes,metallb] [--metallb DIRECTORY]
+//     node bin/with-node.mjs test/bench/dead-pods.ts [--runs 5] [--clusters bfd,no-bfd,two-nodes,reboot,forwarding,metallb]
+//                                                    [--metallb DIRECTORY]
 //
+// With `reboot`, the power returns after 12 s. With `forwarding`, the node only stops forwarding, and the count starts 25 s later.
 // `no-bfd` has kube-proxy in nftables mode. MetalLB is measured only with `--metallb`, a folder with its `controller` and
 // `speaker`. The exit code is 1 if a median of Troupe is above its limit.
 import { waitForArpReply } from "../../lab/actions.ts"
@@ -14,17 +16,22 @@ import type { Service } from "../../kubernetes/objects.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../dev-cluster/demo.ts"
 import { addClusterService, buildDemoDeployment, configureCluster } from "../dev-cluster/troupe.ts"
-import { lose, restore } from "./dead-node/loss.ts"
+import { runShellOnHost } from "../dev-cluster/stacked.ts"
+import { lose, restore, type Target } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
 import { metallb, troupe } from "./operations/programs.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 import { onClusters } from "./support/cluster.ts"
 
-const options = parseBenchOptions({ runs: 5, clusters: ["bfd", "no-bfd", "two-nodes", "metallb"], metallb: "" })
+const options = parseBenchOptions({
+  runs: 5,
+  clusters: ["bfd", "no-bfd", "two-nodes", "reboot", "forwarding", "metallb"],
+  metallb: "",
+})
 
 interface Row {
   readonly name: string
-  readonly target: string | { readonly udp: string }
+  readonly target: Target | (() => Promise<Target>)
   readonly maxFailed: number
   readonly maxSeconds: number
 }
@@ -43,6 +50,16 @@ async function addService(
     const { ipv4 } = await addClusterService(cluster, `${name}-${attempt}`, undefined, spec)
     if (isWanted(await waitForArpReply(cluster, ipv4))) return ipv4
   }
+}
+
+/** Returns a client whose affinity is with the node's Pod. */
+async function bindClient({ layout }: DevCluster, ip: string, node: string): Promise<Target> {
+  for (let host = 1; host < 255; host++) {
+    const from = `10.9.0.${host}`
+    const ask = `curl --silent --noproxy '*' --max-time 2 --interface ${from} http://${ip}/ || true`
+    if ((await runShellOnHost(layout.client, ask)).trim() === node) return { ip, from }
+  }
+  throw new Error(`No client got the Pod of ${node}.`)
 }
 
 async function turnOnBfd(cluster: DevCluster): Promise<void> {
@@ -69,12 +86,14 @@ async function measure(cluster: DevCluster, shape: string): Promise<void> {
   await cluster.apply([buildDemoDeployment(nodes.length)])
   await configureCluster(cluster, { gracefulRestart: false, hasRouter: shape.endsWith("bfd") })
   if (shape === "bfd") await turnOnBfd(cluster)
+  await runShellOnHost(cluster.layout.client, "ip route add local 10.9.0.0/16 dev lo")
+  for (const host of nodes) await runShellOnHost(host, `ip route add 10.9.0.0/16 via ${cluster.layout.client.address}`)
 
   const ports = ["TCP", "UDP"].map((protocol) => ({ name: protocol.toLowerCase(), protocol, port: 80 }))
   const web = await addClusterService(cluster, "web", undefined, { ports })
   await waitForAllBackends(cluster, web.ipv4)
   const node = await waitForArpReply(cluster, web.ipv4)
-  const row = (name: string, target: Row["target"], maxFailed = 20, maxSeconds = 3): Row => ({
+  const row = (name: string, target: Row["target"], maxFailed = 15, maxSeconds = 4): Row => ({
     name: `${shape}: ${name}`,
     target,
     maxFailed,
@@ -83,7 +102,7 @@ async function measure(cluster: DevCluster, shape: string): Promise<void> {
   const rows = [
     row("announcing node", web.ipv4),
     row("announcing node, IPv6", web.ipv6),
-    row("announcing node, UDP", { udp: web.ipv4 }, 25),
+    row("announcing node, UDP", { ip: web.ipv4, protocol: "udp" }, 25, 60),
     row("another node", await addService(cluster, "other", (leader) => leader !== node)),
   ]
   const routed = shape.endsWith("bfd") ? (await addClusterService(cluster, "routed", "routed")).ipv4 : undefined
@@ -91,7 +110,12 @@ async function measure(cluster: DevCluster, shape: string): Promise<void> {
     const hinted = await addService(cluster, "hinted", (leader) => leader === node, {
       trafficDistribution: "PreferClose",
     })
-    rows.push(row("only the drop", hinted, 90, 60), shape === "bfd" ? row("BGP", routed) : row("BGP", routed, 50, 10))
+    const sticky = await addService(cluster, "sticky", (leader) => leader !== node, { sessionAffinity: "ClientIP" })
+    rows.push(
+      row("a new client for each request", { ip: web.ipv4, from: "10.9.*.*" }),
+      row("affinity", () => bindClient(cluster, sticky, node)),
+    )
+    rows.push(row("topology hints", hinted), shape === "bfd" ? row("BGP", routed) : row("BGP", routed, 50, 10))
   }
 
   async function choose() {
@@ -101,15 +125,12 @@ async function measure(cluster: DevCluster, shape: string): Promise<void> {
     // A node that has just booted is the last resort for a while.
     const isLeader = async () => (await waitForArpReply(cluster, web.ipv4)) === node
     await pollUntil(`waiting for ${node} to announce`, 180_000, isLeader, 1_000)
-    return { node, loses: "power" }
+    return { node, loses: ["reboot", "forwarding"].includes(shape) ? shape : "power" }
   }
   for (let run = 1; run <= options.runs; run++) {
-    const { loss, outcomes } = await lose(
-      cluster,
-      choose,
-      rows.map(({ target }) => target),
-      60,
-    )
+    const targets = await Array.fromAsync(rows, ({ target }) => (typeof target === "function" ? target() : target))
+    const fromMs = shape === "forwarding" ? 25_000 : 0
+    const { loss, outcomes } = await lose(cluster, choose, targets, 60, fromMs)
     for (const [index, outcome] of outcomes.entries()) results.add(rows[index]?.name ?? "", outcome)
     if (run < options.runs) await restore(cluster, loss, web.ipv4)
   }

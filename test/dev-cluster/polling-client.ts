@@ -54,11 +54,13 @@ export function startPollingClient(
   /** `sequential` avoids recently used source ports. `ephemeral` lets the kernel choose them, as for an ordinary client. */
   sourcePorts: "sequential" | "ephemeral" = "sequential",
   protocol: "http" | "udp" = "http",
+  /** The source address of the HTTP requests. With `x.y.*.*`, each request has another. */
+  from = "",
 ): PollingClient {
   const results: HttpPollResult[] = []
   // Give the client its own range of source ports.
   // A reused port can match a node's stale conntrack entry, so that the connection hangs after a failover.
-  const args = [protocol, serviceIp, ...(sourcePorts === "sequential" ? [String(allocateSourcePorts())] : [])]
+  const args = [protocol, serviceIp, from, ...(sourcePorts === "sequential" ? [String(allocateSourcePorts())] : [])]
   const child = forkInNamespace(networkNamespace, fileURLToPath(import.meta.url), args)
   child.on("message", ({ ms, ...result }: Omit<HttpPollResult, "atMs"> & { ms: number }) => {
     results.push({ atMs: performance.now() - ms, ...result })
@@ -87,12 +89,14 @@ export function mayHitConntrack(httpRequest: HttpPollResult, failedRequests: rea
 }
 
 /** Sends requests at a fixed rate. Does not wait for responses, so that slow responses cannot lower the rate. */
-async function sendForever(send: typeof sendRequest, host: string, firstPort: string | undefined): Promise<never> {
-  let count = 0
+async function sendForever(send: typeof sendRequest, [host = "", from = "", firstPort]: string[]): Promise<never> {
+  let [count, sources] = [0, 0]
+  const nextSource = () =>
+    from.replace("*.*", () => `${1 + ((++sources >> 7) % 254)}.${1 + (sources % 128)}`) || undefined
   const nextPort = () => (firstPort === undefined ? undefined : Number(firstPort) + (count++ % portsPerClient))
   for (let dueMs = performance.now(); ; dueMs += everyMs) {
     await setTimeout(Math.max(0, dueMs - performance.now()))
-    void sendWithRetry(() => send(host, nextPort()))
+    void sendWithRetry(() => send(host, nextPort(), nextSource()))
   }
 }
 
@@ -104,12 +108,12 @@ async function sendWithRetry(send: () => Promise<AttemptResult>): Promise<void> 
   process.send?.({ ms: performance.now() - startMs, ...last })
 }
 
-function sendRequest(host: string, localPort: number | undefined): Promise<AttemptResult> {
+function sendRequest(host: string, localPort: number | undefined, localAddress?: string): Promise<AttemptResult> {
   return new Promise((resolve) => {
     let sourcePort: number | undefined
     const failed = (error: NodeJS.ErrnoException) =>
       resolve(omitUndefined({ error: error.code ?? error.message, sourcePort }))
-    const sent = request({ host, port: 80, localPort, agent: false, timeout: timeoutMs }, (response) => {
+    const sent = request({ host, port: 80, localPort, localAddress, agent: false, timeout: timeoutMs }, (response) => {
       text(response).then((answer) => resolve({ answer }), failed)
     })
     // Read the source port just after the socket starts connecting. `localPort` is undefined before that, and after a failure.
@@ -132,6 +136,6 @@ function sendQuery(host: string, localPort: number | undefined): Promise<Attempt
 }
 
 if (process.send !== undefined && process.argv[1] === fileURLToPath(import.meta.url)) {
-  void sendForever(process.argv[2] === "udp" ? sendQuery : sendRequest, process.argv[3] ?? "", process.argv[4])
+  void sendForever(process.argv[2] === "udp" ? sendQuery : sendRequest, process.argv.slice(3))
   process.on("disconnect", () => process.exit())
 }

@@ -1,7 +1,9 @@
 import type { SpeakerConfig } from "../../actors/speaker.ts"
+import { setOrDelete } from "../../common/collections.ts"
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { NatTableApi } from "../../common/nat-tables.ts"
+import type { AvoidedAddress, PingHead, Sources } from "../../common/nat-tables.ts"
 import { err, ok } from "../../common/result.ts"
+import type { Entries, TableApi } from "../../common/table-api.ts"
 import type { EndpointSliceEntry, ParsedService } from "../../config/objects.ts"
 import type { ServedAddress } from "../../decisions/nat/address.ts"
 import { parseService } from "../../kubernetes/client/watch/parse/service.ts"
@@ -29,6 +31,7 @@ export const buildServed = (
     },
   ],
   announced: "here",
+  isRouted: false,
   isLeased: false,
 })
 
@@ -48,32 +51,50 @@ export const buildLink = (name: string, ...prefixes: readonly string[]): Network
   })),
 })
 
-export class MemoryTable<Rules> implements NatTableApi<Rules> {
-  rules: Rules | undefined
+class MemoryTable<Head, Entry> implements TableApi<Head, Entry> {
+  /** Undefined without a table. */
+  entries: Map<string, Entry> | undefined
+  head: Head | undefined
   writes = 0
-  /** That of the last write. */
-  toggled: readonly string[] | undefined
+  /** The addresses of the last write. */
+  changed: readonly string[] = []
   isDenied = false
-  #written: Rules | undefined
+  #written: Map<string, Entry> | undefined
 
-  write(rules: Rules | undefined, toggled?: readonly string[]) {
-    this.toggled = toggled
-    if (this.isDenied) return err({ code: "EPERM", message: "denied" })
-    this.rules = this.#written = rules
-    return this.renew()
+  create(head: Head, entries: Entries<Entry>) {
+    if (this.isDenied) return denied
+    this.entries = this.#written = new Map()
+    return this.update(head, entries)
   }
-  renew() {
-    this.writes++
-    return ok(undefined)
+  update(head: Head, changes: Entries<Entry>) {
+    for (const [ip, entry] of changes) if (this.entries) setOrDelete(this.entries, ip, entry)
+    Object.assign(this, { head, changed: [...changes.keys()], writes: this.writes + 1 })
+    return this.check()
+  }
+  remove() {
+    if (this.isDenied) return denied
+    this.entries = this.#written = this.head = undefined
+    return ok(void this.writes++)
   }
   check() {
-    return this.rules === this.#written && !this.isDenied ? ok(undefined) : err({ code: "ESTALE", message: "" })
+    return this.entries === this.#written && !this.isDenied ? ok(undefined) : err({ code: "ESTALE", message: "" })
   }
 }
 
+const denied = err({ code: "EPERM", message: "denied" })
+
+export const openMemoryTables = () => ({
+  avoidance: new MemoryTable<null, AvoidedAddress>(),
+  ping: new MemoryTable<PingHead, Sources>(),
+  loop: new MemoryTable<readonly string[], true>(),
+  readCounts: () => ok({ seen: 1, crowded: 0 }),
+  forgetFlows: () => ok(undefined),
+})
+
 /** For a simulated speaker. */
 export const natInMemory: NonNullable<SpeakerConfig["nat"]> = {
-  openTables: () => ({ avoidance: new MemoryTable(), ping: new MemoryTable(), forgetFlows: () => ok(undefined) }),
+  openTables: openMemoryTables,
+  sendSyn: () => undefined,
   avoidance: "on",
   ping: "on",
 }

@@ -64,11 +64,13 @@ async function testRepeatedly({ request, service, gather, opening, spared, signa
   const { namespace } = request
   const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
   let findings: readonly HealthFinding[] = []
+  let pingProblem: DiagnoseResult["pingProblem"]
   let pending: Set<ServiceKey> | undefined
 
   do {
     const gathered = await gather()
     const index = buildDiagnosisIndex(gathered)
+    pingProblem = gathered.statuses.find(({ nat }) => nat?.ping.problem)?.nat?.ping.problem
     if (namespace !== undefined && !index.hasNamespace(namespace))
       throw new UserError(`Namespace ${namespace} not found.`)
 
@@ -112,7 +114,7 @@ async function testRepeatedly({ request, service, gather, opening, spared, signa
     findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, unmanaged))]
   } while (pending.size > 0 && !signal.aborted)
 
-  return { diagnoses: [...attempts.values()].map((all) => all.reduce(combineAttempts)), findings }
+  return { diagnoses: [...attempts.values()].map((all) => all.reduce(combineAttempts)), findings, pingProblem }
 }
 
 const selectKeys = ({ services }: DiagnosisIndex, { only, namespace }: DiagnoseRequest): Iterable<ServiceKey> =>

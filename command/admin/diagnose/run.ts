@@ -1,4 +1,5 @@
 import type { ServiceKey } from "../../../config/objects.ts"
+import type { NatProblem } from "../../../decisions/nat/status.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { ClusterOptions } from "../connect/cluster.ts"
@@ -32,6 +33,8 @@ export interface DiagnoseResult {
   readonly findings: readonly HealthFinding[]
   /** What the user could not see. Set if only the Services' own namespaces were read. */
   readonly unseen?: readonly string[]
+  /** Why addresses answer no ping, if a speaker knows a cause. */
+  readonly pingProblem?: NatProblem | undefined
 }
 
 /** What stays the same for all attempts of one diagnosis. */

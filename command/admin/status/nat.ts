@@ -1,5 +1,8 @@
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
-import { describeNatProblem, type NatStatus } from "../../../decisions/nat/status.ts"
+import { clientsPerSecond } from "../../../common/nat-tables.ts"
+import { maxSlicePorts } from "../../../config/objects.ts"
+import { maxTargets } from "../../../decisions/nat/avoidance.ts"
+import { describeNatProblem, describeUnproven, type NatStatus } from "../../../decisions/nat/status.ts"
 import { formatList, inflect, pluralize } from "../../../diagnosis/text.ts"
 
 /** Returns the rows for the status of one speaker. */
@@ -10,7 +13,9 @@ export const listNatRows = ({ avoidance, ping }: NatStatus): readonly (readonly 
       ? `their Pods are not avoided because ${describeNatProblem(avoidance.problem)}`
       : avoidance.nodes.length > 0
         ? `avoids the Pods of ${formatList(avoidance.nodes)}`
-        : "no Pods to avoid",
+        : avoidance.unproven !== undefined
+          ? `has rules for the Pods of ${formatList(avoidance.unproven)}, which have seen no connection yet`
+          : "no Pods to avoid",
   ],
   [
     "ping",
@@ -25,11 +30,25 @@ export const listAvoiders = (statuses: readonly SpeakerStatus[], node: string): 
   statuses.flatMap((status) => (status.nat?.avoidance.nodes.includes(node) ? status.node : []))
 
 export const describeAvoiders = (by: readonly string[], node: string): string =>
-  `${formatList(by)} ${inflect(by, "sends", "send")} no new connections to the Pods of ${node}, which does not respond`
+  `${formatList(by)} ${inflect(by, "sends", "send")} no new connections to the Pods of ${node}, which do not respond`
+
+function listLimits({ node, nat }: SpeakerStatus): readonly { node: string; text: string }[] {
+  const { limited, crowded } = nat?.avoidance ?? {}
+  return [
+    limited &&
+      `not all ports of ${formatList(limited)} are protected, because the limits for a Service are ${maxSlicePorts} ports, and ${maxTargets} pairs of a port and a Pod`,
+    crowded &&
+      `some clients had to try more than twice, because an address had over ${clientsPerSecond} new ones a second`,
+  ].flatMap((text) => (text ? { node, text } : []))
+}
 
 /** Says whose Pods are avoided, and on which nodes a rule that is turned on cannot work. */
 export function listNatNotes(statuses: readonly SpeakerStatus[]): readonly string[] {
   const avoided = new Set(statuses.flatMap(({ nat }) => nat?.avoidance.nodes ?? []))
+  const unproven = Map.groupBy(
+    statuses.flatMap(({ node: by, nat }) => (nat?.avoidance.unproven ?? []).map((node) => ({ by, node }))),
+    ({ node }) => node,
+  )
   const effects = { avoidance: "the Pods of a dead node are not avoided", ping: "addresses do not answer ping" }
   const gaps = statuses.flatMap(({ node, nat }) =>
     (["avoidance", "ping"] as const).flatMap((part) => {
@@ -41,8 +60,14 @@ export function listNatNotes(statuses: readonly SpeakerStatus[]): readonly strin
   )
   return [
     ...Array.from(avoided, (node) => describeAvoiders(listAvoiders(statuses, node), node)),
+    ...Array.from(unproven, ([node, all]) =>
+      describeUnproven(
+        all.map(({ by }) => by),
+        node,
+      ),
+    ),
     ...Array.from(
-      Map.groupBy(gaps, ({ text }) => text),
+      Map.groupBy([...gaps, ...statuses.flatMap(listLimits)], ({ text }) => text),
       ([text, all]) => `${formatList(all.map(({ node }) => node))}: ${text}`,
     ),
   ]

@@ -43,6 +43,7 @@ function toFault({ key, addresses, problem }: ServiceModel, isIdle: (key: string
 const nodeFaults: Partial<Record<HealthFinding["kind"], string>> = {
   "forwarding-off": "IP forwarding is off",
   "kube-proxy-down": "kube-proxy is down",
+  "node-not-forwarding": "IP forwarding is off",
   "node-fault": "cannot serve some addresses",
 }
 

@@ -12,7 +12,7 @@ import { loseExclusively } from "./exclusive.ts"
 
 export interface NodeLoss {
   readonly node: string
-  /** `power` or `link`. */
+  /** `power`, `link` or `forwarding`. With `reboot`, the power returns after 12 s. */
   readonly loses: string
   /** Called at the moment of the loss. */
   readonly onLoss?: () => void
@@ -29,11 +29,27 @@ export interface NodeLossResult {
   readonly notReadyMs: number
 }
 
+/** A Service address, and how it is asked. `from` is as for `startPollingClient`. */
+export type Target = string | { readonly ip: string; readonly protocol?: "udp"; readonly from?: string }
+
 /** The controller ignores reports for some seconds after its start, because they may be stale. */
 const settledMs = 15_000
 /** A request times out after two seconds. */
 const lastAnswerMs = 2_500
 
+const rebootMs = 12_000
+
+const setForwarding = ({ layout }: DevCluster, node: string, value: 0 | 1) => {
+  const { namespace = "" } = layout.nodes.find(({ name }) => name === node) ?? {}
+  return runProgram("ip", [
+    "netns",
+    "exec",
+    namespace,
+    "sysctl",
+    `net.ipv4.ip_forward=${value}`,
+    `net.ipv6.conf.all.forwarding=${value}`,
+  ])
+}
 const setLink = ({ layout }: DevCluster, node: string, is: "up" | "down") =>
   runProgram("ip", ["-n", layout.switch.namespace, "link", "set", node, is])
 
@@ -44,16 +60,18 @@ const setLink = ({ layout }: DevCluster, node: string, is: "up" | "down") =>
 export async function lose(
   cluster: DevCluster,
   choose: () => Promise<NodeLoss>,
-  ips: readonly (string | { readonly udp: string })[],
+  ips: readonly Target[],
   seconds: number,
+  /** The time after the loss that does not count. */
+  skippedMs = 0,
 ): Promise<{ readonly loss: NodeLoss; readonly outcomes: readonly NodeLossResult[] }> {
-  for (const ip of ips) await forgetConnections(cluster, typeof ip === "string" ? ip : ip.udp)
+  for (const ip of ips) await forgetConnections(cluster, typeof ip === "string" ? ip : ip.ip)
   const pods = watchPods(cluster)
   const { namespace } = cluster.layout.client
   const clients = ips.map((ip) =>
     typeof ip === "string"
       ? startPollingClient(namespace, ip, "ephemeral")
-      : startPollingClient(namespace, ip.udp, "ephemeral", "udp"),
+      : startPollingClient(namespace, ip.ip, "ephemeral", ip.protocol, ip.from),
   )
   try {
     await setTimeout(settledMs)
@@ -63,11 +81,16 @@ export async function lose(
     await pollUntil("waiting for the first answers", 20_000, isAnswered)
     const lostMs = await loseExclusively(cluster, node, () => {
       loss.onLoss?.()
-      return loses === "power" ? cluster.powerOff(node) : setLink(cluster, node, "down")
+      if (loses === "forwarding") return setForwarding(cluster, node, 0)
+      return loses === "link" ? setLink(cluster, node, "down") : cluster.powerOff(node)
     })
-    await setTimeout(Math.max(0, lostMs + seconds * 1000 + lastAnswerMs - performance.now()))
+    if (loses === "reboot") await setTimeout(lostMs + rebootMs - performance.now()).then(() => cluster.powerOn(node))
+    await setTimeout(Math.max(0, lostMs + skippedMs + seconds * 1000 + lastAnswerMs - performance.now()))
     const notReadyMs = pods.notReadySinceMs(node) - lostMs
-    return { loss, outcomes: clients.map(({ results }) => ({ ...failures(results, lostMs, seconds), notReadyMs })) }
+    return {
+      loss,
+      outcomes: clients.map(({ results }) => ({ ...failures(results, lostMs + skippedMs, seconds), notReadyMs })),
+    }
   } finally {
     await Promise.all([pods, ...clients].map((one) => one.stop()))
   }
@@ -75,7 +98,9 @@ export async function lose(
 
 /** Restores the node and waits until the cluster has recovered. The Pods of all nodes must be behind `ip`. */
 export async function restore(cluster: DevCluster, { node, loses }: NodeLoss, ip: string): Promise<void> {
-  await (loses === "power" ? cluster.powerOn(node) : setLink(cluster, node, "up"))
+  if (loses === "power") await cluster.powerOn(node)
+  if (loses === "link") await setLink(cluster, node, "up")
+  if (loses === "forwarding") await setForwarding(cluster, node, 1)
   await waitForSpeakers(cluster)
   await proxiesFollow(cluster)
   await waitForAllBackends(cluster, ip)

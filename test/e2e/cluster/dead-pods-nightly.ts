@@ -1,7 +1,8 @@
 // What must never happen while the Pods of a dead node are avoided, and when an address answers ping, with the real kube-proxy.
-// The optional argument is its mode: iptables or nftables. It needs root and takes about eight minutes.
+// The optional argument is its mode: iptables or nftables. It needs root and takes about twelve minutes.
 // `test/bench/dead-pods.ts` counts the requests that fail.
 import assert from "node:assert/strict"
+import fs from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Service } from "../../../kubernetes/objects.ts"
 import { waitForArpReply } from "../../../lab/actions.ts"
@@ -98,17 +99,34 @@ try {
     local: await add("local", { externalTrafficPolicy: "Local" }),
     sticky: await add("sticky", { sessionAffinity: "ClientIP" }),
     lone: await add("lone", { selector: { only: "here" } }),
+    raw: await add("raw", {}),
+    nat: await add("nat", {}),
     routed: await add("routed", {}, "routed"),
   }
   // The client reaches these through the leader, whichever node announces them.
-  for (const ip of [services.admitted, services.closed, services.sticky, services.lone, services.local])
-    await onClient(`ip route add ${ip} via ${leader.address}`)
+  for (const ip of Object.values(services).filter((one) => one !== services.routed))
+    for (const host of [layout.client, layout.router])
+      await runShellOnHost(host, `ip route add ${ip} via ${leader.address}`)
   await runShellOnHost(leader, "sysctl -qw net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.eth0.send_redirects=0")
 
   step("announced addresses answer ping, but only to the sources of their Services")
   for (const ip of [web.ipv4, web.ipv6, services.admitted, services.routed]) await waitForPing(ip, true)
   assert.equal(await isPinged(services.closed), false)
   await runShellOnHost(leader, `ping -c1 -W5 ${web.ipv4}`)
+
+  step("a packet for a closed port crosses the router once, and a node at rest writes at most four times a minute")
+  const counter = `chain forward { type filter hook forward priority 0; ip daddr ${services.routed} udp dport 81 counter; }`
+  await runShellOnHost(layout.router, `nft 'table ip count { ${counter}; }'`)
+  await sleep(12_000)
+  await onClient(`bash -c 'echo > /dev/udp/${services.routed}/81'`)
+  const monitored = `${layout.directory}/transactions`
+  await runShellOnHost(leader, `timeout 60 stdbuf -oL nft monitor >${monitored} 2>&1 &`)
+  await sleep(60_000)
+  // kube-proxy writes with iptables or nft.
+  const writes = fs.readFileSync(monitored, "utf8").match(/^# new generation .*\((?!ip6?tables|nft).*/gm) ?? []
+  console.log(`${writes.length} writes in a minute`)
+  assert.ok(writes.length > 0 && writes.length <= 4, writes.join("\n"))
+  assert.match(await runShellOnHost(layout.router, "nft list table ip count"), /packets 1 /)
 
   step("a running ping ends with the announcement")
   await waitForPing(services.lone, true, "-e7")
@@ -161,18 +179,29 @@ try {
   step("while the node is gone, only the clients that kube-proxy admits are served")
   await sleep(3_000)
   const sticksTo = await ask(services.sticky, { count: 1 })
+  const hostRules = [`raw ${services.raw} -j DROP`, `nat ${services.nat} -j ACCEPT`].map((text) =>
+    text.replace(" ", ` -I PREROUTING -s ${layout.client.address} -d `),
+  )
+  // In the mode nftables, no rule of iptables keeps a packet from kube-proxy, except by dropping it.
+  const stopped = proxyMode === "iptables" ? [services.raw, services.nat] : [services.raw]
+  for (const rule of hostRules) await runShellOnHost(leader, `iptables -t ${rule}`)
   const detoured = await new Promise<Awaited<ReturnType<typeof holdConnections>>>((resolve, reject) => {
     const back = Promise.withResolvers<void>()
     whileCutOff(victim, async () => {
       await waitForRules(leader, "avoid the Pod", Boolean)
       for (const ip of [web.ipv4, web.ipv6, services.admitted]) assert.deepEqual(await ask(ip), living)
-      assert.deepEqual(await ask(services.closed, { seconds: 1 }), ["none"])
+      for (const ip of [services.closed, ...stopped]) {
+        // Another client's admission must not count for this one.
+        await runShellOnHost(layout.router, `curl --silent --noproxy '*' --max-time 3 http://${ip}/ || true`)
+        assert.deepEqual(await ask(ip, { seconds: 1.5 }), ["none"], ip)
+      }
       assert.deepEqual(await ask(web.ipv4, { port: 81, seconds: 1 }), ["none"])
-      if (living.includes(sticksTo[0] ?? "")) assert.deepEqual(await ask(services.sticky), sticksTo)
+      const stuck = await ask(services.sticky)
+      assert.ok(stuck.length === 1 && living.includes(stuck[0] ?? ""), stuck.join())
+      if (living.includes(sticksTo[0] ?? "")) assert.deepEqual(stuck, sticksTo)
       assert.deepEqual(await ask(services.local), [leader.name])
       const rules = await readRules(leader)
       assert.ok(![services.local, services.lone].some((ip) => rules.includes(`${ip} `)), rules)
-      assert.doesNotMatch(rules, new RegExp(`${services.sticky} . tcp . 80 : goto`))
 
       const forward = "table inet stop { chain forward { type filter hook forward priority 0; tcp dport 80 drop; }; }"
       await runShellOnHost(leader, `nft '${forward}'`)
@@ -190,11 +219,26 @@ try {
   assert.equal(detoured[0]?.broken, 0)
   await waitForAllBackends(cluster, web.ipv4)
 
+  step("a node that does not forward is avoided, and the status names it")
+  await runShellOnHost(victim, "sysctl -qw net.ipv4.ip_forward=0")
+  await waitForRules(leader, "avoid the Pod", Boolean, 30_000)
+  assert.deepEqual(await ask(web.ipv4), living)
+  assert.deepEqual(await ask(web.ipv6), [...living, victim.name].sort(), "its IPv6 works")
+  await pollUntil("waiting for the status", 30_000, async () =>
+    /forwarding is off/.test((await troupe("status")).out.replaceAll(/\s+/g, " ")),
+  )
+  await runShellOnHost(victim, "sysctl -qw net.ipv4.ip_forward=1")
+  await waitForNoRules()
+  await waitForAllBackends(cluster, web.ipv4)
+  await sleep(20_000)
+
   step("after a power loss, the commands tell who avoids whom, and the rules end when Kubernetes has removed the Pod")
   await sleep(5_000)
   await cluster.powerOff(victim.name)
   await waitForRules(leader, "avoid the Pod", Boolean)
-  const sentence = new RegExp(`${living.join(" and ")} send no new connections to the Pods of ${victim.name}`)
+  assert.deepEqual(await ask(web.ipv4), living)
+  await sleep(3_000)
+  const sentence = new RegExp(`${leader.name}( and \\S+)? sends? no new connections to the Pods of ${victim.name}`)
   const [status, explained, history] = await Promise.all([
     troupe("status"),
     troupe("explain", "node", victim.name),
@@ -223,8 +267,8 @@ try {
   await whileCutOff(third, async () => {
     await waitForRules(leader, "avoid the Pod", Boolean)
     assert.deepEqual(await ask(web.ipv4), [leader.name])
-    const isOnlyDrop = (rules: string) => rules.includes(" drop") && !rules.includes("dnat to")
-    await waitForRules(leader, "give up the detour", isOnlyDrop, 150_000)
+    await sleep(130_000)
+    assert.deepEqual(await ask(web.ipv4, { count: 60, seconds: 2 }), [leader.name], "the detour has no end of its own")
   })
   await waitForRules(leader, "delete the rules", (rules) => rules === "")
   step("passed")

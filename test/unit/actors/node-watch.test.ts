@@ -15,62 +15,125 @@ async function start(size: number, options: Parameters<typeof fleet>[2] = {}) {
   return { ...it, listAccusers, watch }
 }
 
-test("in a cluster of two nodes without an API server, the survivor finds the other dead within 2 s, until it answers", async (t) => {
-  const it = await start(2)
-  it.apiServer("away")
-  it.pause("node-2", "machine")
-  t.deepEqual(await it.watch("node-2", 1_400), [])
-  await it.pass(600)
-  t.deepEqual(it.verdicts.get("node-1"), { kind: "found-dead", nodes: ["node-2"], givenUp: [] })
-  it.giveUp("node-2")
-  await it.pass(100)
-  t.deepEqual(it.verdicts.get("node-1")?.givenUp, ["node-2"])
-  it.recover("node-2")
-  await it.pass(1_500)
-  t.deepEqual(it.listAccusers("node-2"), [])
+const dead = { state: "dead" } as const
+const meta = { version: 1, macs: [] }
+
+for (const protocol of ["TCP", "UDP"]) {
+  test(`${protocol}: of two nodes without an API server, the survivor avoids the other's Pods within 2 s, until it is back`, async (t) => {
+    const it = await start(2, { protocol })
+    it.tell("node-2", {})
+    it.apiServer("away")
+    it.pause("node-2", "machine")
+    t.deepEqual(await it.watch("node-2", 1_400), [])
+    await it.pass(protocol === "TCP" ? 400 : 700)
+    t.like(it.verdicts.get("node-1"), { groups: ["node-2 ipv4 pods"], nodes: ["node-2"], givenUp: [] })
+    it.tell("node-2", dead)
+    await it.pass(200_000)
+    t.deepEqual(it.verdicts.get("node-1")?.givenUp, ["node-2"])
+    it.recover("node-2")
+    it.tell("node-2", {})
+    await it.pass(1_500)
+    t.deepEqual(it.listAccusers("node-2"), [])
+  })
+
+  test(`${protocol}: a speaker that crashes or hangs gets no Pod avoided, whatever gossip says, even under a default deny`, async (t) => {
+    for (const isDenied of [false, true]) {
+      const it = await start(4, { onOneSegment: false, protocol })
+      it.pods.isDenied = isDenied
+      it.crashSpeaker("node-2")
+      it.pause("node-3", "process")
+      for (const node of ["node-2", "node-3"]) {
+        it.tell(node, dead)
+        t.deepEqual(await it.watch(node, 30_000), [])
+      }
+    }
+  })
+
+  test(`${protocol}: a node that boots stays avoided until its speaker has warmed up`, async (t) => {
+    const it = await start(3, { protocol })
+    it.tell("node-2", {})
+    it.powerOff("node-2")
+    it.pods.stopped.add("node-2")
+    await it.pass(6_000)
+    it.tell("node-2", dead)
+    await it.pass(6_000)
+    it.recover("node-2")
+    for (const member of [dead, { nodeMeta: { ...meta, lastResort: "warming-up" as const } }]) {
+      it.tell("node-2", member)
+      await it.pass(8_000, () => t.deepEqual(it.listAccusers("node-2"), ["node-1", "node-3"]))
+    }
+    it.tell("node-2", {})
+    await it.pass(1_500)
+    t.deepEqual(it.listAccusers("node-2"), [])
+  })
+
+  test(`${protocol}: gossip starts the questions of the nodes that are no monitors, also beyond the first full round`, async (t) => {
+    const it = await start(36, { protocol, onOneSegment: false })
+    await it.pass(60_000)
+    it.powerOff("node-2")
+    await it.pass(100)
+    it.tell("node-2", dead)
+    await it.pass(protocol === "TCP" ? 2_000 : 3_000)
+    t.is(it.listAccusers("node-2").length, 35)
+  })
+}
+
+test("a healthy cluster asks no Pod", async (t) => {
+  const it = await start(3)
+  it.tell("node-2", {})
+  await it.pass(70_000)
+  t.deepEqual(it.pods.asked, [])
 })
 
-test("a speaker that crashes or hangs is no dead node, whatever gossip says", async (t) => {
-  const it = await start(4, { onOneSegment: false })
+test("killed containers are avoided until a Pod answers, also if they outlive the speaker", async (t) => {
+  const it = await start(3)
   it.crashSpeaker("node-2")
-  it.pause("node-3", "process")
-  for (const node of ["node-2", "node-3"]) {
-    it.giveUp(node)
-    t.deepEqual(await it.watch(node, 10_000), [])
-  }
+  it.tell("node-2", dead)
+  t.deepEqual(await it.watch("node-2", 12_000), [])
+  t.deepEqual(new Set(it.pods.asked), new Set(["node-2"]))
+  t.is(it.pods.asked.length, 2 * 3, "two nodes ask at once, and then every 5 s")
+  it.pods.stopped.add("node-2")
+  await it.pass(7_000)
+  t.deepEqual(it.listAccusers("node-2"), ["node-1", "node-3"])
+  it.pods.stopped.clear()
+  await it.pass(1_500)
+  t.deepEqual(it.listAccusers("node-2"), [])
+  it.recover("node-2")
+  it.tell("node-2", {})
+  await it.pass(2_000)
+  it.pods.asked.length = 0
+  await it.pass(20_000)
+  t.deepEqual([it.pods.asked, it.pods.open], [[], 0])
+})
+
+test("a node that says that it does not forward is avoided without an end, unless its Pods answer", async (t) => {
+  const it = await start(3)
+  it.tell("node-2", { nodeMeta: { ...meta, faults: [{ cause: "not-forwarding", scope: 1 }] } })
+  t.deepEqual(await it.watch("node-2", 10_000), [])
+  it.pods.stopped.add("node-2")
+  await it.pass(200_000)
+  t.like(it.verdicts.get("node-1"), { nodes: ["node-2"], givenUp: ["node-2"] })
 })
 
 for (const onOneSegment of [true, false])
-  test(`a node behind a firewall is not dead, even when its speaker stops, ${onOneSegment ? "with" : "without"} heartbeats`, async (t) => {
-    const it = await start(3, { onOneSegment })
+  test(`UDP: a node behind a firewall is not dead, even when its speaker stops, ${onOneSegment ? "with" : "without"} heartbeats`, async (t) => {
+    const it = await start(3, { onOneSegment, protocol: "UDP" })
     it.blockProbes("node-2")
     t.deepEqual(await it.watch("node-2", 10_000), [])
     it.powerOff("node-2")
-    it.giveUp("node-2")
+    it.tell("node-2", dead)
     t.deepEqual(await it.watch("node-2", 10_000), [])
   })
 
-test("gossip starts the probes of the nodes that are no monitors, also of those beyond the first full round", async (t) => {
-  const it = await start(36)
-  await it.pass(60_000)
-  it.powerOff("node-2")
-  await it.pass(100)
-  it.giveUp("node-2")
-  await it.pass(2_000)
-  t.is(it.listAccusers("node-2").length, 35)
-})
-
-test("a verdict ends when Kubernetes has noticed, if no Pod is avoided", async (t) => {
-  const it = await start(3)
-  it.powerOff("node-2")
-  await it.pass(20_000)
-  t.deepEqual(it.listAccusers("node-2"), ["node-1", "node-3"])
-  await it.pass(25_000)
-  t.deepEqual(it.listAccusers("node-2"), [])
-})
-
-test("a firewall that later closes the whole port costs a wrong verdict only until Kubernetes could have confirmed it", async (t) => {
+test("a firewall that closes the whole port gets no Pod avoided that answers", async (t) => {
   const it = await start(2, { onOneSegment: false })
+  it.blockGossip("node-2")
+  it.tell("node-2", dead)
+  t.deepEqual(await it.watch("node-2", 60_000), [])
+})
+
+test("UDP: such a firewall costs a wrong verdict only until Kubernetes could have confirmed it", async (t) => {
+  const it = await start(2, { onOneSegment: false, protocol: "UDP" })
   it.blockGossip("node-2")
   it.apiServer("away")
   await it.pass(130_000)

@@ -1010,6 +1010,19 @@ test("a fault that a speaker reports replaces the guesses, if it is on that node
   }
 })
 
+test("a node that reports that it does not forward explains why others do not reach its Pods", (t) => {
+  const network = segment({ pods: nodes.map((node) => (node === one ? silent : accepted)), localPods: [] })
+  function judge(node: string) {
+    const findings = [{ kind: "node-not-forwarding", result: "warning", nodes: [node], message: "reported" }] as const
+    return diagnose({ ...knownOf(layer2), network, findings })
+  }
+  t.like(judge(one), {
+    cause: "forwarding-off",
+    reason: `IP forwarding is off on ${one}, so no other node reaches its Pods`,
+  })
+  t.is(judge(two).cause, "endpoints-unreachable-from-node")
+})
+
 test("a fault that is reported for the Service stands above guesses about a routed client's network", (t) => {
   const input = {
     ...withClient(knownOf(layer2), segment(), silent, []),

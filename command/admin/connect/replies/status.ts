@@ -158,7 +158,13 @@ export const speakerStatus = {
   },
   "draining?": draining,
   "nat?": {
-    avoidance: { "problem?": describable(describeNatProblem), nodes: names },
+    avoidance: {
+      "problem?": describable(describeNatProblem),
+      nodes: names,
+      "unproven?": names,
+      "limited?": names,
+      "crowded?": "boolean",
+    },
     ping: { "problem?": describable(describeNatProblem), addresses: "number" },
   },
   counts: { services: "number", layer2: "number", bgp: "number" },

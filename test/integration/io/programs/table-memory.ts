@@ -1,6 +1,6 @@
 // Writes a table of connection draining with 10,000 addresses, and prints by how many MiB that raises the peak of the memory.
 import fs from "node:fs"
-import { createPassTableApi } from "../../../../io/pass-table.ts"
+import { createPassTableApi } from "../../../../io/nftables/pass-table.ts"
 
 const readMib = (name: string) =>
   Number(new RegExp(`${name}:\\s+(\\d+)`).exec(fs.readFileSync("/proc/self/status", "utf8"))?.[1]) / 1024

@@ -10,8 +10,10 @@ import { decodeArpClaim } from "../../../../protocols/arp/claim.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
 import { ip } from "../../../support/announcer/objects.ts"
+import { l2Named } from "../../../support/configuration.ts"
 import { type Cluster, cluster, type Options, web } from "../../../support/liveness/cluster.ts"
 import { seed } from "../../../support/seed.ts"
+import { plain } from "../../../support/speaker/harness.ts"
 
 /** No fault that a speaker can see leaves an address dark for longer. */
 const limitMs = 90_000
@@ -147,6 +149,17 @@ test("a node that does not forward ranks behind a last resort that does, also if
   taint(first)
   await it.sim.runFor(5_000)
   t.deepEqual(await it.client.resolve(web, it.sim), [second])
+})
+
+test("a node that announces no pool still reports that it does not forward, if it has a Pod", async (t) => {
+  const off = new Set<string>()
+  const it = buildForwarding(off)
+  const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": "charlie" } }]
+  it.api.configure({ ...plain, l2Advertisements: [l2Named("l2", { nodeSelectors })], bgpAdvertisements: [], peers: [] })
+  await it.settled()
+  off.add("alpha").add("bravo")
+  await it.sim.runFor(limitMs)
+  t.like(checkStatuses(await listStatuses(it)), [{ kind: "node-not-forwarding", nodes: ["alpha"] }])
 })
 
 test("an address leaves a node that does not forward, unless no node does", async (t) => {

@@ -1,6 +1,6 @@
 import test from "ava"
+import { maxSourceRanges } from "../../../../config/objects.ts"
 import { decidePing, planPing } from "../../../../decisions/nat/ping.ts"
-import type { Ip } from "../../../../protocols/ip.ts"
 import { buildLink, buildServed, serviceIp } from "../../../support/nat.ts"
 
 const open = buildServed([])
@@ -23,22 +23,18 @@ test("an address answers whom any of its Services admits", (t) => {
     { address: "172.16.0.0", length: 12 },
   ])
   t.is(share("10.0.0.0/8", undefined), "all")
-  t.is(share("fd00::/8"), undefined)
 })
 
-test("the addresses of nodes and of IPVS get no rule, and a Pod's interface changes none", (t) => {
-  const wanted = new Map(["192.0.2.200", "192.0.2.201", "192.0.2.12"].map((ip) => [ip as Ip, "all" as const]))
-  const links = [
-    buildLink("lo", "127.0.0.1/8"),
-    buildLink("kube-ipvs0", "192.0.2.201/32"),
-    buildLink("eth0", "192.0.2.11/24"),
-    buildLink("veth1", "fe80::1/64"),
-  ]
-  t.deepEqual(planPing("ipv4", wanted, links, ["192.0.2.11", "192.0.2.12"]), {
-    addresses: new Map([[serviceIp, "all"]]),
-    interfaces: ["eth0"],
-    fallback: "192.0.2.11",
-  })
-  t.is(planPing("ipv6", wanted, links, []), undefined)
-  t.like(planPing("ipv6", new Map([["fd00::1" as Ip, "all"]]), links, []), { interfaces: [] })
+test("ranges of only the other family admit everybody, as in kube-proxy, unless the list was cut short", (t) => {
+  const decide = (count: number) =>
+    decidePing(serviceIp, buildServed([], { sourceRanges: Array.from({ length: count }, (_, i) => `fd00:${i}::/64`) }))
+  t.deepEqual([decide(1), decide(maxSourceRanges)], ["all", undefined])
+})
+
+test("a request goes to an address of its interface or of the node, also to one on lo, and a Pod's interface changes nothing", (t) => {
+  const [lo, veth] = [buildLink("lo", "127.0.0.1/8", "::1/128", "10.0.0.11/32"), buildLink("veth1", "fe80::1/64")]
+  const links = [lo, buildLink("kube-ipvs0", "192.0.2.201/32"), buildLink("eth0", "192.0.2.11/24"), veth]
+  t.deepEqual(planPing("ipv4", links, new Set()), { interfaces: ["eth0"], fallback: "192.0.2.11" })
+  t.deepEqual(planPing("ipv4", [lo, veth], new Set()), { interfaces: [], fallback: "10.0.0.11" })
+  t.deepEqual(planPing("ipv6", links, new Set()), { interfaces: [], fallback: undefined })
 })

@@ -1,0 +1,44 @@
+// Sends a SYN from an ordinary socket, whose filter discards the SYN-ACK. The socket's count of discarded packets is the answer.
+// When the peer repeats its SYN-ACK, the socket is closed, and the kernel replies with a reset.
+import { masqueradeMark, type SynProbe, type Target } from "../common/nat-tables.ts"
+import { encodeSocketAddress } from "./ip-address.ts"
+import { addressFamily, socketLevel, socketOption, socketType } from "./linux.ts"
+import { attachFilter } from "./packet-socket.ts"
+import { closeDescriptor, connect, getsockopt, socket } from "./system-calls.ts"
+import { setIntegerOption } from "./tcp-options.ts"
+
+/** Classic BPF, as code, two jumps and a constant. It sees the TCP header, and passes only a segment without SYN. */
+const instructions = [
+  [0x30, 0, 0, 13], // Load the flags.
+  [0x45, 0, 1, 2], // Test for SYN.
+  [0x06, 0, 0, 0], // Discard.
+  [0x06, 0, 0, 0xffff], // Pass.
+] as const
+const filter = Buffer.from(
+  Uint32Array.from(instructions.flatMap(([code, yes, no, k]) => [code | (yes << 16) | (no << 24), k])).buffer,
+)
+/** SK_MEMINFO_DROPS */
+const dropsIndex = 8
+
+/** Returns undefined if it cannot be sent. The mark needs CAP_NET_ADMIN. It makes kube-proxy masquerade the SYN like a client's. */
+export function sendSyn({ address, port }: Target): SynProbe | undefined {
+  const to = encodeSocketAddress(address, port)
+  if (to === undefined) return undefined
+  const family = address.includes(":") ? addressFamily.ipv6 : addressFamily.ipv4
+  const fd = socket(family, socketType.stream | socketType.nonBlocking | socketType.closeOnExec, 0)
+  if (fd < 0) return undefined
+  const isMarked = setIntegerOption(fd, socketLevel.socket, socketOption.mark, masqueradeMark, "cannot set a mark").ok
+  if (!isMarked || attachFilter(fd, filter) !== undefined) return void closeDescriptor(fd)
+
+  // A missing route is no acceptance either.
+  connect(fd, to, to.length)
+  return {
+    isAccepted() {
+      const counts = new Uint32Array(dropsIndex + 1)
+      const [value, length] = [new Uint8Array(counts.buffer), new Uint8Array(Uint32Array.of(counts.byteLength).buffer)]
+      getsockopt(fd, socketLevel.socket, socketOption.memoryInfo, value, length)
+      return counts[dropsIndex] !== 0
+    },
+    close: () => void closeDescriptor(fd),
+  }
+}
