@@ -3,7 +3,7 @@ import type { AvoidedAddress } from "../../common/nat-tables.ts"
 import { maxSlicePorts, type ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ServedAddress } from "./address.ts"
-import { listPods, listPorts, type Pod, type ServicePort } from "./pods.ts"
+import { listPods, listPorts, listTargets, type Pod, type PodTarget } from "./pods.ts"
 
 interface DeadPod extends Pick<Pod, "node" | "group"> {
   /** When it left the Service's endpoints. Absent while it is one of them. */
@@ -30,7 +30,7 @@ export interface AvoidancePlan {
 /** kube-proxy learns that a Pod has gone when this speaker does, but needs a while to write its rules. */
 export const lingerMs = 10_000
 /** The pairs of a port and a living Pod, for one Service. Its further ports get only the drop. */
-export const maxTargets = 10_000
+export const maxTargets = 4_000
 
 /** Decides which Pods of an address get no new connections, and where the connections go instead. `before` is its last plan. */
 export function planAvoidance(
@@ -48,11 +48,12 @@ export function planAvoidance(
   const limited = new Set<ServiceKey>()
   for (const { served, pods } of parts) {
     const { key, hasAffinity = false } = served.service
-    const living = listPorts(served, pods.toSorted(byAddress))
-      .map((port) => ({ ...port, targets: selectTargets(port, dead, input.zone) }))
-      .filter(({ targets }) => targets.length > 0)
+    const sorted = pods.toSorted(byAddress)
     let count = 0
-    for (const { protocol, port, targets } of living) {
+    for (const servicePort of listPorts(served, pods)) {
+      const { protocol, port } = servicePort
+      const targets = selectTargets(listTargets(servicePort, sorted), dead, input.zone)
+      if (targets.length === 0) continue
       count += targets.length
       if (count > maxTargets || served.service.ports.length > maxSlicePorts) limited.add(key)
       const plain = count > maxTargets ? [] : targets.map((one) => ({ address: one.address, port: one.port }))
@@ -72,7 +73,7 @@ export function planAvoidance(
 const byAddress = (a: Pod, b: Pod) => compareText(a.address, b.address)
 
 /** Returns what kube-proxy will choose from, once Kubernetes has removed the dead Pods. It follows hints only if all Pods have them. */
-function selectTargets({ targets }: ServicePort, dead: AvoidancePlan["pods"], zone: string | undefined) {
+function selectTargets(targets: readonly PodTarget[], dead: AvoidancePlan["pods"], zone: string | undefined) {
   const living = targets.filter(({ address }) => !dead.has(address))
   const near = living.filter(({ pod }) => zone !== undefined && pod.endpoint.hintedZones?.includes(zone))
   return near.length > 0 && living.every(({ pod }) => pod.endpoint.hintedZones !== undefined) ? near : living

@@ -1,4 +1,5 @@
 // The Pods among which kube-proxy chooses.
+import { memoize } from "../../common/collections.ts"
 import { type PortProtocol, portProtocols, type Target } from "../../common/nat-tables.ts"
 import type { EndpointSliceEntry } from "../../config/objects.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
@@ -16,7 +17,12 @@ export interface Pod {
 export interface ServicePort {
   readonly protocol: PortProtocol
   readonly port: number
-  readonly targets: readonly (Target & { readonly pod: Pod })[]
+  /** By this, an EndpointSlice names it. */
+  readonly key: string
+}
+
+export interface PodTarget extends Target {
+  readonly pod: Pod
 }
 
 type Served = ServedAddress["services"][number]
@@ -32,20 +38,31 @@ export function listPods(ip: Ip, { service, endpoints }: Served, nodeIps: Readon
   })
 }
 
-/** Gives each port its ready Pods or, if there is none, those that terminate and still serve. */
-export function listPorts({ service }: Served, pods: readonly Pod[]): readonly ServicePort[] {
-  // A Pod can be in two slices for a moment.
-  const byName = new Map<string, Map<string, ServicePort["targets"][number]>>()
-  for (const pod of pods)
-    for (const { name, protocol, port } of pod.endpoint.ports ?? [])
-      byName
-        .getOrInsertComputed(`${protocol} ${name}`, () => new Map())
-        .set(pod.address, { address: pod.address, port, pod })
+/** The endpoints of a slice share their list. */
+const indexPorts = memoize(
+  (ports: NonNullable<EndpointSliceEntry["ports"]>) =>
+    new Map(ports.map(({ name, protocol, port }) => [`${protocol} ${name}`, port])),
+)
 
+/** Lists the Service's ports that one of the Pods has. */
+export function listPorts({ service }: Served, pods: readonly Pod[]): readonly ServicePort[] {
+  const lists = new Set(pods.flatMap(({ endpoint: { ports } }) => (ports === undefined ? [] : [ports])))
+  const keys = new Set(lists.values().flatMap((ports) => indexPorts(ports).keys()))
   return service.ports.flatMap(({ protocol, port }, index) => {
-    if (!Object.hasOwn(portProtocols, protocol)) return []
-    const serving = [...(byName.get(`${protocol} ${service.portNames?.[index] ?? ""}`)?.values() ?? [])]
-    const ready = serving.filter(({ pod }) => isEndpointReady(pod.endpoint))
-    return { protocol: protocol as PortProtocol, port, targets: ready.length > 0 ? ready : serving }
+    const key = `${protocol} ${service.portNames?.[index] ?? ""}`
+    return Object.hasOwn(portProtocols, protocol) && keys.has(key)
+      ? { protocol: protocol as PortProtocol, port, key }
+      : []
   })
+}
+
+/** Returns the port's ready Pods or, if there is none, those that terminate and still serve. */
+export function listTargets({ key }: ServicePort, pods: readonly Pod[]): readonly PodTarget[] {
+  const serving = pods.flatMap((pod) => {
+    const port = pod.endpoint.ports && indexPorts(pod.endpoint.ports).get(key)
+    return port ? { address: pod.address, port, pod } : []
+  })
+  const ready = serving.filter(({ pod }) => isEndpointReady(pod.endpoint))
+  // A Pod can be in two slices for a moment.
+  return [...new Map((ready.length > 0 ? ready : serving).map((one) => [one.address, one])).values()]
 }

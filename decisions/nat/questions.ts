@@ -1,8 +1,6 @@
 import type { Ip } from "../../protocols/ip.ts"
 import type { ServedAddress } from "./address.ts"
-import { listPods, listPorts, type ServicePort } from "./pods.ts"
-
-type PodTarget = ServicePort["targets"][number]
+import { listPods, listPorts, listTargets, type PodTarget } from "./pods.ts"
 
 /** A TCP port at which a Pod can be asked. */
 export interface Question {
@@ -27,8 +25,10 @@ export function listQuestions(ip: Ip, { services }: ServedAddress, nodeIps: Read
     const pods = listPods(ip, served, nodeIps)
     for (const pod of pods) getList(pod)
     const ports = listPorts(served, pods).filter(({ protocol }) => protocol === "TCP")
-    for (const [rank, { targets }] of ports.slice(0, maxPorts).entries())
-      for (const target of targets) getList(target.pod).push({ target, siblings: targets, rank })
+    for (const [rank, port] of ports.slice(0, maxPorts).entries()) {
+      const siblings = listTargets(port, pods)
+      for (const target of siblings) getList(target.pod).push({ target, siblings, rank })
+    }
   }
   return questions
 }
