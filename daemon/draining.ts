@@ -1,7 +1,8 @@
-import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
+import type { ConnectionStatus } from "../actors/announcer/drain-messages.ts"
 import { type DrainingConfig, drainingActor } from "../actors/draining/draining.ts"
 import type { ConnectionCount, DrainingCommand } from "../actors/draining/messages.ts"
 import { UserError } from "../common/user-error.ts"
+import { describeDrainingProblem } from "../decisions/draining/status.ts"
 import { usePermittedCapabilities } from "../io/capabilities.ts"
 import { createSendingApi } from "../io/packet-port.ts"
 import { createPassTableApi } from "../io/nftables/pass-table.ts"
@@ -55,13 +56,11 @@ export function openKernel(draining: DrainingConfig | undefined): EnvironmentOve
   return { packets, openPassTable: (family, link) => createPassTableApi(draining.tableName, family, link) }
 }
 
-export async function countConnections(
-  system: ActorSystem,
-  { isAuto }: DrainingConfig,
-): Promise<Pick<DrainStatus, "connections" | "autoConnections">> {
+export async function countConnections(system: ActorSystem, { isAuto }: DrainingConfig): Promise<ConnectionStatus> {
   const reply = await querySpeaker<ConnectionCount>(system, (replyTo) => ({ kind: "count-connections", replyTo }))
   const count = reply?.count ?? "unknown"
-  return isAuto ? { autoConnections: count } : { connections: count }
+  const reset = reply?.problem && { resetReason: describeDrainingProblem(reply.problem) }
+  return { ...(isAuto ? { autoConnections: count } : { connections: count }), ...reset }
 }
 
 export const removeTable = (system: ActorSystem): Promise<unknown> =>

@@ -28,7 +28,11 @@ export interface DrainStatus {
   readonly connections?: number | "unknown"
   /** The same, in its place, if nobody has asked for connection draining. They delay a drain, but do not make it fail. */
   readonly autoConnections?: number | "unknown"
+  /** Why connection draining has no effect, as a clause. A move then resets connections, which are not counted. */
+  readonly resetReason?: string
 }
+
+export type ConnectionStatus = Pick<DrainStatus, "connections" | "autoConnections" | "resetReason">
 
 export interface DrainedService {
   readonly service: ServiceKey

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { heartbeatsTopic, type NodeHeartbeatReport } from "../../cluster/messages.ts"
 import type { NetworkInterface, NetworkResult, PacketSocket } from "../../common/host-network.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getProbePort, probeAddresses } from "../../common/pass-table.ts"
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import { initialPassGroup, type PassGroup, updatePassGroup } from "../../decisions/draining/pass-group.ts"
@@ -242,7 +243,10 @@ function countConnections(state: DrainingState, { environment }: Context): Conne
   const isClient = createClientTest(host, interfaces.value)
   const counts = state.tables.listKeepers().map(([, keeper]) => keeper.countConnections(isClient))
   const count = counts.reduce((sum, one) => (sum === undefined || one === undefined ? undefined : sum + one), 0)
-  const reply: ConnectionCount = { kind: "connections", ...(count !== undefined && { count }) }
+  // Without another node on a link, no address of that link moves.
+  const { problem } =
+    listLinks(state).find((link) => link.problem && !["starting", "no-peers"].includes(link.problem.rule)) ?? {}
+  const reply = omitUndefined<ConnectionCount>({ kind: "connections", count, problem })
   state.counted = { reply, untilMs: fromMs + 10 * (clock.monotonicMs() - fromMs) }
   return reply
 }

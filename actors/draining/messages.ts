@@ -1,7 +1,7 @@
 import { noPassGroup } from "../../cluster/node-meta.ts"
 import type { DrainingAddress } from "../../decisions/draining/announcers.ts"
 import type { DrainingNode } from "../../decisions/draining/segment.ts"
-import type { DrainingStatus } from "../../decisions/draining/status.ts"
+import type { DrainingProblem, DrainingStatus } from "../../decisions/draining/status.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { MapTopic, StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -43,4 +43,6 @@ export interface ConnectionCount {
   readonly kind: "connections"
   /** The clients' TCP connections to Service addresses that only this node can forward. Absent if they cannot be counted. */
   readonly count?: number
+  /** Why a move resets connections anyway. The count leaves those out. */
+  readonly problem?: DrainingProblem
 }

@@ -21,11 +21,14 @@ export function describeDrain(status: DrainStatus): string {
   return [describeNode(status), ...table, ...notes, ...left, ...describeConnections(status)].join("\n")
 }
 
+export const describeResets = (reason: string): string => `a move resets the open connections, because ${reason}`
+
 function describeConnections(status: DrainStatus): readonly string[] {
-  const { connections = status.autoConnections, ineligibleReason } = status
+  const { connections = status.autoConnections, ineligibleReason, resetReason } = status
   if (connections === undefined || ineligibleReason === undefined) return []
   if (connections === "unknown") return ["  the connections that depend on this node could not be counted"]
-  if (connections === 0) return ["  no connection depends on this node"]
+  if (connections === 0)
+    return [`  ${resetReason === undefined ? "no connection depends on this node" : describeResets(resetReason)}`]
   return [`  ${connections} ${connections === 1 ? "connection" : "connections"} would break if this node went down`]
 }
 

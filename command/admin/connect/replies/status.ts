@@ -198,4 +198,5 @@ export const drainStatus = {
   done: "boolean",
   "connections?": connectionCount,
   "autoConnections?": connectionCount,
+  "resetReason?": "string",
 } as const satisfies Shape<DrainStatus>

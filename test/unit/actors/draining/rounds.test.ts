@@ -1,7 +1,10 @@
 import test from "ava"
 import { drainingActor } from "../../../../actors/draining/draining.ts"
+import type { ConnectionCount, DrainingCommand } from "../../../../actors/draining/messages.ts"
+import { describeDrain } from "../../../../command/admin/status/drain.ts"
+import type { HostNetworkConfigReader } from "../../../../common/host-network.ts"
 import type { PassTableApi } from "../../../../common/pass-table.ts"
-import { ok } from "../../../../common/result.ts"
+import { err, ok } from "../../../../common/result.ts"
 import type { DrainingAddress } from "../../../../decisions/draining/announcers.ts"
 import { busyMs } from "../../../../decisions/draining/probes.ts"
 import type { DrainingNode } from "../../../../decisions/draining/segment.ts"
@@ -16,7 +19,7 @@ const header = ["n1", "n2"].map(
 )
 
 /** Starts the actor of n1 on virtual time. Its kernel counts the calls, and n2 returns each probe. */
-async function start() {
+async function start(more: Partial<PassTableApi> = {}) {
   const sim = simulate(1)
   const calls = { reads: 0, writes: 0 }
   const write = () => ok(void calls.writes++)
@@ -30,6 +33,7 @@ async function start() {
     },
     remove: write,
     scanConnections: () => ok(undefined),
+    ...more,
   }
 
   const host = sim.environment("n1")
@@ -38,7 +42,8 @@ async function start() {
     ...host.packets,
     open: (at, on) => host.packets.open({ ...at, interfaceIndex: 2 }, on),
   }
-  const environment = { ...host, packets, openPassTable: () => table }
+  const reader = {} as HostNetworkConfigReader
+  const environment = { ...host, packets, host: reader, openPassTable: () => table }
   const system = startActorSystem({ name: "test", environment, log: recordingLog() })
   const actor = system.spawn({ id: "draining", actor: drainingActor, config: { nodeName: "n1", tableName: "troupe" } })
 
@@ -52,7 +57,7 @@ async function start() {
   moveTo("n1")
   await sim.runFor(10_000)
   Object.assign(calls, { reads: 0, writes: 0 })
-  return { sim, calls, moveTo }
+  return { sim, calls, moveTo, system, actor }
 }
 
 test("at rest, the thread has a round in 1.8 s, and writes twice a minute", async (t) => {
@@ -87,4 +92,33 @@ test("a Pod that waits for its write is written before a move passes its connect
     await sim.runFor(1)
     t.is(calls.writes, 1, `${phaseMs}`)
   }
+})
+
+test("where draining has no effect, a drain does not claim that no connection depends on the node", async (t) => {
+  async function count(more: Partial<PassTableApi>) {
+    const { sim, system, actor } = await start(more)
+    const reply = system.ask<DrainingCommand, ConnectionCount>(
+      actor,
+      (replyTo) => ({ kind: "count-connections", replyTo }),
+      1_000,
+    )
+    await sim.runFor(100)
+    return reply
+  }
+  t.deepEqual(await count({}), ok({ kind: "connections", count: 0 }))
+  const denied = await count({ create: () => err({ code: "EPERM", message: "denied" }) })
+  t.deepEqual(denied, ok({ kind: "connections", count: 0, problem: { rule: "no-net-admin" } }))
+
+  const drained = {
+    node: "n1",
+    command: true,
+    ineligibleReason: "drain-command",
+    services: [],
+    routes: {},
+    done: true,
+  } as const
+  t.regex(
+    describeDrain({ ...drained, autoConnections: 0, resetReason: "x" }),
+    /resets the open connections, because x$/,
+  )
 })
