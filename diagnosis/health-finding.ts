@@ -28,6 +28,7 @@ type FindingKind =
   | "bfd-down"
   | "witness-down"
   | "split-brain"
+  | "other-load-balancer"
   | "address-conflict"
   | "address-in-use"
   | "address-source"

@@ -9,6 +9,7 @@ import type { Ip } from "../../../protocols/ip.ts"
 import type { ClusterSelection } from "../connect/cluster.ts"
 import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
 import { readRefusedWrites, readWorkloads } from "../health/read.ts"
+import { readRivalSigns } from "../health/rivals.ts"
 import { assessLeader, fetchHistories } from "../history.ts"
 import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
@@ -48,11 +49,12 @@ export async function gatherClusterState(
 ): Promise<GatheredClusterState> {
   // The dry run can take 10 s. The objects are read after it, so that they are fresh.
   const tested = await webhook
-  const [listed, found, misplaced, workloads] = await Promise.all([
+  const [listed, found, misplaced, workloads, rivalSigns] = await Promise.all([
     listClusterObjects(cluster, installNamespace, "everything", listHealthCollections(installNamespace)),
     findDaemons(cluster, selection, { troupeNamespace: installNamespace }).catch(toMissingDaemons),
     listMisplacedResources(cluster, installNamespace),
     readWorkloads(cluster, installNamespace),
+    readRivalSigns(cluster),
   ])
   await refuseLegacyPools(cluster, listed.objects, installNamespace)
 
@@ -90,6 +92,7 @@ export async function gatherClusterState(
     objects: createObjectSet(listed.objects, installNamespace),
     hasAllPods: !listed.listErrors.has("pods"),
     workloads: [...workloads, ...refusals.events],
+    rivalSigns,
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(listed.objects, installNamespace),
     hasController: isControllerKnown ? hasController : undefined,

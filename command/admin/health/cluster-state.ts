@@ -18,6 +18,8 @@ export interface ClusterState extends SpeakerAnswers {
   readonly hasAllPods?: boolean
   /** The objects from `readWorkloads` and `readRefusedWrites`. */
   readonly workloads?: readonly JsonObject[]
+  /** The objects from `readRivalSigns`. */
+  readonly rivalSigns?: readonly JsonObject[]
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly loadBalancerClass: string

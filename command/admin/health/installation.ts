@@ -17,6 +17,7 @@ import {
   type RestartCost,
 } from "./configuration.ts"
 import { type PodHealth, readPodHealth, selectWorkloads } from "./pods.ts"
+import { checkRivals } from "./rivals.ts"
 import { checkSessions, checkSpeakers, type SpeakerAnswers } from "./speakers.ts"
 
 export interface InstallationHealth extends Pick<Installation, "running" | "controller"> {
@@ -54,6 +55,7 @@ export function assessInstallation(
     ...checkController(installation),
     ...byNodes.filter((finding) => !isExplained(finding, state)),
     ...listRequestFindings(state, installation),
+    ...(state.loadBalancerClass === "" ? checkRivals([...(state.rivalSigns ?? []), ...listKind("Node")]) : []),
     ...invalid.findings,
     ...checkSpeakers(answers, down),
     ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),

@@ -60,7 +60,7 @@ export const readWorkloads = (cluster: ApiClient, namespace: string): Promise<re
     { ...eventCollection(namespace), fieldSelector: "type=Warning" },
   ])
 
-async function listAllowed(cluster: Pick<ApiClient, "request">, collections: readonly Collection[]) {
+export async function listAllowed(cluster: Pick<ApiClient, "request">, collections: readonly Collection[]) {
   const lists = await Promise.all(collections.map((collection) => listCollection(cluster, collection)))
   return lists.flatMap((listed) => ("objects" in listed ? listed.objects : []))
 }

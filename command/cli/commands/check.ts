@@ -27,6 +27,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { release } from "../../../common/release.ts"
 import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
 import { type ApiObject, getPodTemplate } from "../../../kubernetes/objects.ts"
+import { readCilium } from "../../admin/health/rivals.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { scopeCommand } from "../../admin/connect/scope.ts"
 import { listInstallNamespaces } from "../../admin/connect/troupe-namespace.ts"
@@ -67,11 +68,12 @@ const created = [
 export function runCheckCommand(options: CheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const { troupeNamespace: installNamespace } = options
-    const [version, common, denied, installations] = await Promise.all([
+    const [version, common, denied, installations, cilium] = await Promise.all([
       cluster.request({ verb: "get", path: "/version", resource: "version" }),
       requireAll(cluster, wanted),
       Promise.all(created.map(([group, resource]) => isDenied(cluster, group, resource))),
       listInstallNamespaces(cluster),
+      readCilium(cluster),
     ])
     if (!version.ok) throw new UserError(version.error.message)
     refuseUnclear(common, installNamespace)
@@ -92,7 +94,7 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
       (one) => one.kind !== "Pod" || [installNamespace, "kube-system"].includes(getNamespace(one)),
     )
     const admission = await checkAdmission(cluster, [...common, ...objects], installNamespace, installed)
-    const found = checkMigration([...trusted, ...objects], installNamespace, release, [...general, ...gaps])
+    const found = checkMigration([...trusted, ...objects, ...cilium], installNamespace, release, [...general, ...gaps])
 
     const check = omitUndefined<MigrationCheck>({
       ...found,

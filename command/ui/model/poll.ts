@@ -2,6 +2,7 @@ import { setTimeout } from "node:timers/promises"
 import type { FoundDaemons } from "../../admin/connect/daemons.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
 import { checkWebhook, readRefusedWrites, readWorkloads } from "../../admin/health/read.ts"
+import { readRivalSigns } from "../../admin/health/rivals.ts"
 import { assessLeader, fetchHistories } from "../../admin/history.ts"
 import type { ObjectSet } from "../../admin/manifests/objects.ts"
 import { readMetallbReports } from "../../admin/metallb/read.ts"
@@ -14,7 +15,7 @@ import type { ApiClient } from "../../../kubernetes/client/connection/api-client
 /** The part of the installation's health that no watch delivers. */
 export type PolledHealth = Pick<
   ClusterState,
-  "polled" | "workloads" | "findings" | "hasController" | "leader" | "histories" | "metallbReports"
+  "polled" | "workloads" | "rivalSigns" | "findings" | "hasController" | "leader" | "histories" | "metallbReports"
 >
 
 /** Stands for the first result until it comes, so that the verdict is not "No problems found" meanwhile. */
@@ -38,6 +39,7 @@ export async function pollHealth(
   signal: AbortSignal,
 ): Promise<void> {
   let findings: PolledHealth["findings"] = []
+  let rivalSigns: PolledHealth["rivalSigns"] = []
   for (let round = 0; !signal.aborted; round++) {
     const { speaker: speakers = [], controller = [] } = await groupDaemons(findDaemons)
 
@@ -45,6 +47,7 @@ export async function pollHealth(
     // the user lacks the permission for the test, and each try would add a refusal to the audit log.
     const hasFailed = findings.some(({ result }) => result !== "forbidden")
     if (hasFailed || round % webhookRounds === 0) findings = await checkWebhook(cluster, installNamespace)
+    if (round % webhookRounds === 0) rivalSigns = await readRivalSigns(cluster)
 
     const [{ answers, silent, isForbidden }, { responses }, workloads, refusals, metallbReports] = await Promise.all([
       readSpeakerStatuses(speakers),
@@ -67,6 +70,7 @@ export async function pollHealth(
         omitUndefined({
           polled,
           workloads: [...workloads, ...refusals.events],
+          rivalSigns,
           findings: [...findings, ...refusals.findings],
           hasController,
           histories,

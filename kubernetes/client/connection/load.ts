@@ -48,7 +48,7 @@ function findLogin(options: LoadOptions): Result<FoundLogin, string> {
   if (files === "in-cluster") return findPodLogin(options)
   if (files === undefined)
     return err(
-      `No kubeconfig found. None was given, KUBECONFIG is not set, ${getHomeKubeconfigPath()} does not exist, and this process is not in a Pod.`,
+      `No kubeconfig found. None was given, KUBECONFIG is not set, ${getHomeKubeconfigPath()} does not exist, and this process is not in a Pod.${isCommand ? " On a server of k3s, set KUBECONFIG to /etc/rancher/k3s/k3s.yaml." : ""}`,
     )
   const config = isCommand ? readOnce(files) : readKubeconfig(files)
   if (!config.ok) return config

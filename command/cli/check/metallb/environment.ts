@@ -1,34 +1,22 @@
 import { parse } from "yaml"
-import { type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "../../../../common/json.ts"
-import { linkPage } from "../../../../common/release.ts"
-import { formatObjectId, getObjectId } from "../../../admin/manifests/objects.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "../finding.ts"
-import { type Container, indexByKind, listContainers } from "../../../../kubernetes/objects.ts"
-import { findServiceLbTarget } from "../../../admin/metallb/service-lb.ts"
+import { indexByKind } from "../../../../kubernetes/objects.ts"
+import { findRivals } from "../../../admin/health/rivals.ts"
 
-/** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
+/** No rival takes a Service that has a class. */
+export const checkRivalsFirst = (objects: readonly JsonObject[], loadBalancerClass = ""): readonly MigrationFinding[] =>
+  (loadBalancerClass === "" ? findRivals(objects) : []).map(({ name, sign, cure }) =>
+    createMigrationFinding(
+      "first",
+      `${name}, ${sign}`,
+      `${name} also manages LoadBalancer Services, and would overwrite their addresses. ${cure}.`,
+    ),
+  )
+
+/** Finds environments in which layer 2 mode cannot work. */
 export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const listKind = indexByKind(objects)
-  const formatName = (object: JsonObject) => formatObjectId(getObjectId(object, ""))
-
-  const serviceLb = listKind("DaemonSet").find(findServiceLbTarget)
-  if (serviceLb !== undefined)
-    yield createMigrationFinding(
-      "first",
-      "k3s ServiceLB",
-      `ServiceLB (${formatName(serviceLb)}) also manages LoadBalancer Services, and would overwrite their addresses. Start the k3s servers with --disable=servicelb`,
-    )
-
-  const vip = [...listKind("DaemonSet"), ...listKind("Pod")].find((workload) =>
-    listContainers(workload).some(isKubeVipForServices),
-  )
-  if (vip !== undefined)
-    yield createMigrationFinding(
-      "first",
-      `kube-vip, ${formatName(vip)}`,
-      `kube-vip also manages LoadBalancer Services, and would overwrite their addresses. Set its environment variable svc_enable to false. That can change the addresses of its Services, so first read ${linkPage("docs/guides/from-metallb.md#from-k3s-servicelb-or-kube-vip")}. Do not delete kube-vip if it holds the address of your API server.`,
-    )
-
   const proxy = listKind("ConfigMap").find((configMap) => configMap.metadata?.name === "kube-proxy")
   const configuration = parseYamlObject(proxy?.data?.["config.conf"] ?? "")
   if (configuration["mode"] === "ipvs" && getObjectAt(configuration, "ipvs")["strictARP"] !== true)
@@ -60,10 +48,6 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
       "Many Wi-Fi access points drop ARP replies for additional addresses. Layer 2 mode then works with neither MetalLB nor Troupe.",
     )
 }
-
-const isKubeVipForServices = ({ image, env }: Container): boolean =>
-  asString(image).includes("kube-vip/kube-vip") &&
-  asObjectArray(env).some(({ name, value }) => name === "svc_enable" && value === "true")
 
 /** Returns an empty object for a text that is no YAML object. */
 export function parseYamlObject(text: string): JsonObject {
