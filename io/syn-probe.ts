@@ -19,6 +19,8 @@ const filter = Buffer.from(
 )
 /** SK_MEMINFO_DROPS */
 const dropsIndex = 8
+/** The option TCP_INFO, and a state in its first byte. */
+const [tcpInfo, synSent] = [11, 2]
 
 /** Returns undefined if it cannot be sent. The mark needs CAP_NET_ADMIN. It makes kube-proxy masquerade the SYN like a client's. */
 export function sendSyn({ address, port }: Target): SynProbe | undefined {
@@ -33,12 +35,16 @@ export function sendSyn({ address, port }: Target): SynProbe | undefined {
   // A missing route is no acceptance either.
   connect(fd, to, to.length)
   return {
-    isAccepted() {
-      const counts = new Uint32Array(dropsIndex + 1)
-      const [value, length] = [new Uint8Array(counts.buffer), new Uint8Array(Uint32Array.of(counts.byteLength).buffer)]
-      getsockopt(fd, socketLevel.socket, socketOption.memoryInfo, value, length)
-      return counts[dropsIndex] !== 0
-    },
+    // Older kernels also count a reset, but that ends the attempt.
+    isAccepted: () =>
+      readWords(fd, socketLevel.socket, socketOption.memoryInfo)[dropsIndex] !== 0 &&
+      ((readWords(fd, socketLevel.tcp, tcpInfo)[0] ?? 0) & 0xff) === synSent,
     close: () => void closeDescriptor(fd),
   }
+}
+
+function readWords(fd: number, level: number, option: number): Uint32Array {
+  const words = new Uint32Array(dropsIndex + 1)
+  getsockopt(fd, level, option, new Uint8Array(words.buffer), new Uint8Array(Uint32Array.of(words.byteLength).buffer))
+  return words
 }

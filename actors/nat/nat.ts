@@ -174,9 +174,12 @@ function runRound(state: NatState, context: Context): void {
   const avoidance = avoidDeadPods(state, interfaces.value, context)
   const ping = answerPing(state, interfaces.value, nowMs)
   const links = listRouterLinks(state, interfaces.value, context)
-  for (const { loop } of Object.values(state.tables)) loop.keep(links.length > 0 ? links : undefined, nowMs)
+  const loops = families.map((family) => state.tables[family].loop)
+  const loopProblem = findFailure(loops)
+  for (const loop of loops) loop.keep(links.length > 0 ? links : undefined, nowMs)
 
   logProblem("the Pods of dead nodes are not avoided", state.status?.avoidance.problem, avoidance.problem, context)
+  logProblem("a packet for a closed port can loop", loopProblem, findFailure(loops), context)
   logProblem("Service addresses do not answer ping", state.status?.ping.problem, ping.problem, context)
   for (const node of new Set(avoidance.unproven).difference(new Set(state.status?.avoidance.unproven)))
     context.log.info(describeUnproven([state.config.nodeName], node), { event: "avoidance", node })

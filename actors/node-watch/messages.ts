@@ -9,7 +9,7 @@ export interface OwnVerdicts {
   readonly groups: readonly string[]
   /** Their nodes. */
   readonly nodes: readonly string[]
-  /** Those of the nodes that gossip has given up, or that say themselves that they do not forward. */
+  /** Those of the nodes whose speaker is gone, or that say themselves that they do not forward. */
   readonly givenUp: readonly string[]
 }
 

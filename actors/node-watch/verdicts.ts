@@ -4,8 +4,8 @@ import type { SynProbe, Target } from "../../common/nat-tables.ts"
 import { hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import type { ServedAddress } from "../../decisions/nat/address.ts"
-import { listQuestions, type Question, type Questions, selectQuestion } from "../../decisions/nat/questions.ts"
-import { Suspect, tickMs } from "../../decisions/nat/suspect.ts"
+import { listQuestions, type Question, type Questions, selectQuestions } from "../../decisions/nat/questions.ts"
+import { type Due, Suspect, tickMs } from "../../decisions/nat/suspect.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import { servedTopic } from "../nat/messages.ts"
@@ -39,13 +39,16 @@ interface Case {
   readonly suspect: Suspect
   readonly openedMs: number
   readonly hadSpeaker: boolean
-  turn: number
+  /** The ticks that had a question. */
+  asked: number
 }
 
 /** If more nodes fail, the network is partitioned. The others wait their turn. */
 const maxSuspects = 32
 /** How long a Pod may take to accept. After a second, the kernel would repeat the SYN. */
 const answerTicks = 3
+/** A speaker leaves when its node shuts down, and the Pods stop soon after. But it may also have been removed for good. */
+const leftTicks = 90_000 / tickMs
 /** A silent node that Kubernetes has as Ready for this long is alive, behind a firewall that has closed the port. */
 const confirmationMs = 120_000
 
@@ -56,8 +59,8 @@ export class Verdicts {
   readonly #cases = new Map<string, Case>()
   /** The nodes with a sign that the next tick has to look at. */
   readonly #signs = new Set<string>()
-  /** Gossip soon forgets a member that it has given up, and this set does not. It also has the nodes that do not forward. */
-  readonly #givenUp = new Set<string>()
+  /** The nodes whose speaker is gone, or that do not forward, and the tick at which that sign ends. Gossip forgets a member sooner. */
+  readonly #givenUp = new Map<string, number>()
   /** The nodes that have lived while their kernel answered no probe, so that its silence proves nothing. */
   readonly #filtered = new Set<string>()
   #pending: { readonly probe: SynProbe; readonly onAccepted: () => void; readonly tick: number }[] = []
@@ -98,9 +101,11 @@ export class Verdicts {
       const member = this.#members.entries.get(node)
       if (member === undefined || node === this.#ports.self) continue
       const isGivenUp = member.state === "dead" || (member.state !== "left" && isUnforwarding(member))
-      const isNews = isGivenUp ? !this.#givenUp.has(node) : member.state === "suspect" && before?.state !== "suspect"
+      const isNews = isGivenUp ? !this.#givenUp.has(node) : member.state !== "alive" && member.state !== before?.state
       if (isNews) this.suspect(node)
-      this.#givenUp[isGivenUp ? "add" : "delete"](node)
+      if (isGivenUp) this.#givenUp.set(node, Number.POSITIVE_INFINITY)
+      else if (member.state !== "left") this.#givenUp.delete(node)
+      else if (isNews) this.#givenUp.set(node, this.#ticks + leftTicks)
     }
     this.#publish()
   }
@@ -114,6 +119,7 @@ export class Verdicts {
       probe.close()
       return false
     })
+    for (const [node, endTick] of this.#givenUp) if (endTick < this.#ticks) this.#givenUp.delete(node)
     const lasting = this.#listLasting(view)
     if (!view.isFlapping) this.#judge(view, lasting)
     this.#publish()
@@ -131,7 +137,7 @@ export class Verdicts {
   #listLasting({ watch, nodes }: WatchView): ReadonlySet<string> {
     const silent = watch.silentSinceMs.keys().filter((node) => !watch.responsive.has(node))
     const isReady = (node: ParsedNode | undefined) => node !== undefined && !hasNotReadyTaint(node)
-    return new Set([...silent, ...this.#givenUp].filter((node) => isReady(nodes.get(node))))
+    return new Set([...silent, ...this.#givenUp.keys()].filter((node) => isReady(nodes.get(node))))
   }
 
   #judge(view: WatchView, lasting: ReadonlySet<string>): void {
@@ -142,7 +148,7 @@ export class Verdicts {
     for (const node of named) {
       const hadSpeaker = this.#members.entries.get(node)?.nodeMeta !== undefined
       if (!this.#cases.has(node) && questions.has(node) && this.#cases.size < maxSuspects)
-        this.#cases.set(node, { suspect: new Suspect(), openedMs: nowMs, hadSpeaker, turn: 0 })
+        this.#cases.set(node, { suspect: new Suspect(), openedMs: nowMs, hadSpeaker, asked: 0 })
       if (this.#signs.delete(node)) this.#cases.get(node)?.suspect.reopen()
     }
 
@@ -167,23 +173,28 @@ export class Verdicts {
         this.#cases.delete(node)
         continue
       }
-      for (const { name, needsControl } of due) this.#ask(one, name, groups.get(name) ?? [], needsControl)
+      for (const next of due) this.#ask(node, one.suspect, next, groups.get(next.name) ?? [])
       if (due.length === 0) continue
       // Where no control accepts, the kernel decides. Only a node's monitors probe it by themselves.
-      if (++one.turn === 3 && due.some(({ needsControl }) => needsControl)) this.#ports.watch(node)
+      if (++one.asked === 2 && due.some(({ needsControl }) => needsControl)) this.#ports.watch(node)
       if (isHealthy && one.suspect.dead.length > 0) this.#ports.probe(node)
     }
   }
 
-  #ask({ suspect, turn }: Case, group: string, questions: readonly Question[], needsControl: boolean): void {
+  #ask(node: string, suspect: Suspect, due: Due, questions: readonly Question[]): void {
     const { self, sendSyn } = this.#ports
-    const { target, control } = selectQuestion(questions, turn, self, (node) => this.#cases.has(node)) ?? {}
+    const member = this.#members.entries.get(node)
+    // No NetworkPolicy keeps a node from its own Pods, so they are a control only for a node that admits its fault.
+    const isControl = (other: string) =>
+      other === self ? member !== undefined && isUnforwarding(member) : !this.#cases.has(other)
     const send = (to: Target | undefined, onAccepted: () => void) => {
       const probe = to && sendSyn(to)
       if (probe !== undefined) this.#pending.push({ probe, onAccepted, tick: this.#ticks })
     }
-    send(target, () => suspect.onAccepted(group))
-    if (needsControl) send(control, () => suspect.onControlAccepted(group))
+    for (const { turn, target, control } of selectQuestions(questions, due, isControl)) {
+      send(target, () => suspect.onAccepted(due.name, turn))
+      if (due.needsControl) send(control, () => suspect.onControlAccepted(due.name))
+    }
   }
 
   /** The Services are read only now, so that a healthy cluster has no work with them. */

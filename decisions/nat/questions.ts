@@ -34,19 +34,21 @@ export function listQuestions(ip: Ip, { services }: ServedAddress, nodeIps: Read
 }
 
 /**
- * Returns the question for this turn. Each Pod has one before any has a second. The control is on this node only if there is
- * no other, because no NetworkPolicy keeps a node from its own Pods.
+ * Returns `count` questions from this turn on. Those that have a control come first, and each Pod has one before any has a second.
+ * @param isControl Accepts the nodes whose Pods may serve as one.
  */
-export function selectQuestion(
+export function selectQuestions(
   questions: readonly Question[],
-  turn: number,
-  self: string,
-  isSuspect: (node: string) => boolean,
-): { readonly target: PodTarget; readonly control: PodTarget | undefined } | undefined {
-  const question = questions.toSorted((a, b) => a.rank - b.rank)[turn % questions.length]
-  if (question === undefined) return undefined
-  const others = question.siblings.filter(({ pod }) => !isSuspect(pod.node))
-  const remote = others.filter(({ pod }) => pod.node !== self)
-  const controls = remote.length > 0 ? remote : others
-  return { target: question.target, control: controls[turn % controls.length] }
+  { turn, count }: { readonly turn: number; readonly count: number },
+  isControl: (node: string) => boolean,
+): readonly { readonly turn: number; readonly target: PodTarget; readonly control: PodTarget | undefined }[] {
+  const getOrder = ({ siblings, rank }: Question) =>
+    siblings.some(({ pod }) => isControl(pod.node)) ? rank : maxPorts + rank
+  const byOrder = Map.groupBy(questions, getOrder)
+  const sorted = [...byOrder].sort(([a], [b]) => a - b).flatMap(([, some]) => some)
+  return Array.from({ length: Math.min(count, sorted.length) }, (_, index) => turn + index).flatMap((at) => {
+    const { target, siblings = [] } = sorted[at % sorted.length] ?? {}
+    const controls = siblings.filter(({ pod }) => isControl(pod.node))
+    return target === undefined ? [] : { turn: at, target, control: controls[at % controls.length] }
+  })
 }

@@ -2,7 +2,7 @@
  * This node's own verdict on the Pods of another. It needs neither a second opinion nor the API server.
  *
  * From a sign that the node has failed, each group of its Pods is asked as a client would ask. An acceptance acquits the group.
- * Silence for the detection time convicts it, if a *control* has accepted: a Pod of the same Service on another node. A policy
+ * Silence for the detection time convicts it, if a *control* has accepted: a Pod of the same Service on a third node. A policy
  * that stops the question stops that one too. Where no control accepts, as for UDP, only the silence of the node's kernel counts.
  */
 import { lingerMs } from "./avoidance.ts"
@@ -11,6 +11,8 @@ import { lingerMs } from "./avoidance.ts"
 export const tickMs = 250
 /** The ticks between the questions to a convicted group, and to any other. */
 const intervals = { dead: 4, living: 20 }
+/** The questions of one tick while a control is sought, because a policy may close most Services. */
+const searchCount = 4
 /** A verdict outlasts its Pods until their rules have gone. */
 const lingerTicks = lingerMs / tickMs + intervals.living
 
@@ -24,11 +26,21 @@ export interface SuspectFacts {
   readonly isAwaited: boolean
 }
 
+/** The questions that are due for a group. */
+export interface Due {
+  readonly name: string
+  readonly turn: number
+  readonly count: number
+  readonly needsControl: boolean
+}
+
 interface Group {
   /** Since the questions began. After an acceptance, it is negative until the next one. */
   ticks: number
   /** Since it has had no Pod. */
   emptyTicks: number
+  /** The number of the next question. */
+  turn: number
   hasControl: boolean
   verdict: "open" | "living" | "dead"
 }
@@ -55,9 +67,10 @@ export class Suspect {
     for (const [name, { verdict }] of this.#groups) if (verdict === "living") this.#groups.delete(name)
   }
 
-  onAccepted(name: string): void {
+  /** The Pod that has accepted is asked first the next time. */
+  onAccepted(name: string, turn: number): void {
     if (this.#groups.has(name))
-      this.#groups.set(name, { ticks: -intervals.living, emptyTicks: 0, hasControl: false, verdict: "living" })
+      this.#groups.set(name, { ticks: -intervals.living, emptyTicks: 0, turn, hasControl: false, verdict: "living" })
   }
 
   onControlAccepted(name: string): void {
@@ -69,10 +82,10 @@ export class Suspect {
   }
 
   /** Returns the groups to ask now. */
-  tick({ groups, detectionMs, isSilent, isAwaited }: SuspectFacts): readonly { name: string; needsControl: boolean }[] {
+  tick({ groups, detectionMs, isSilent, isAwaited }: SuspectFacts): readonly Due[] {
     const present = new Set(groups)
     for (const name of present)
-      this.#groups.getOrInsert(name, { ticks: -1, emptyTicks: 0, hasControl: false, verdict: "open" })
+      this.#groups.getOrInsert(name, { ticks: -1, emptyTicks: 0, turn: 0, hasControl: false, verdict: "open" })
     return [...this.#groups].flatMap(([name, group]) => {
       const isDead = group.verdict === "dead"
       group.emptyTicks = present.has(name) ? 0 : group.emptyTicks + 1
@@ -84,7 +97,10 @@ export class Suspect {
       const interval = isOver ? intervals[group.verdict === "dead" ? "dead" : "living"] : 1
       // Most signs are wrong, and cost only the first question.
       const needsControl = group.ticks > 0 && !group.hasControl
-      return group.ticks >= 0 && group.ticks % interval === 0 ? { name, needsControl } : []
+      if (group.ticks < 0 || group.ticks % interval !== 0) return []
+      const count = needsControl && group.verdict !== "dead" ? searchCount : 1
+      group.turn += count
+      return { name, turn: group.turn - count, count, needsControl }
     })
   }
 }

@@ -25,7 +25,7 @@ for (const protocol of ["TCP", "UDP"]) {
     it.apiServer("away")
     it.pause("node-2", "machine")
     t.deepEqual(await it.watch("node-2", 1_400), [])
-    await it.pass(protocol === "TCP" ? 400 : 700)
+    await it.pass(700)
     t.like(it.verdicts.get("node-1"), { groups: ["node-2 ipv4 pods"], nodes: ["node-2"], givenUp: [] })
     it.tell("node-2", dead)
     await it.pass(200_000)
@@ -78,6 +78,30 @@ for (const protocol of ["TCP", "UDP"]) {
   })
 }
 
+test("of two nodes under a default deny, the one that has lost its speaker is not avoided", async (t) => {
+  const it = await start(2)
+  it.pods.isDenied = true
+  it.crashSpeaker("node-2")
+  it.tell("node-2", dead)
+  t.deepEqual(await it.watch("node-2", 30_000), [])
+})
+
+test("a speaker that leaves is a sign for a while, because its node may be shutting down", async (t) => {
+  const it = await start(10, { onOneSegment: false })
+  for (const node of ["node-2", "node-3"]) {
+    it.crashSpeaker(node)
+    it.tell(node, { state: "left" })
+  }
+  await it.pass(3_000)
+  it.pods.stopped.add("node-2")
+  await it.pass(5_000)
+  t.deepEqual([it.listAccusers("node-2").length, it.listAccusers("node-3").length], [8, 0])
+  await it.pass(90_000)
+  it.pods.asked.length = 0
+  await it.pass(20_000)
+  t.deepEqual(new Set(it.pods.asked), new Set(["node-2"]))
+})
+
 test("a healthy cluster asks no Pod", async (t) => {
   const it = await start(3)
   it.tell("node-2", {})
@@ -107,7 +131,7 @@ test("killed containers are avoided until a Pod answers, also if they outlive th
 })
 
 test("a node that says that it does not forward is avoided without an end, unless its Pods answer", async (t) => {
-  const it = await start(3)
+  const it = await start(2)
   it.tell("node-2", { nodeMeta: { ...meta, faults: [{ cause: "not-forwarding", scope: 1 }] } })
   t.deepEqual(await it.watch("node-2", 10_000), [])
   it.pods.stopped.add("node-2")

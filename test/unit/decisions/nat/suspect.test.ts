@@ -1,6 +1,6 @@
 import test from "ava"
 import { lingerMs } from "../../../../decisions/nat/avoidance.ts"
-import { listQuestions, selectQuestion } from "../../../../decisions/nat/questions.ts"
+import { listQuestions, selectQuestions } from "../../../../decisions/nat/questions.ts"
 import { Suspect, tickMs } from "../../../../decisions/nat/suspect.ts"
 import { buildServed, pod, serviceIp } from "../../../support/nat.ts"
 
@@ -18,7 +18,7 @@ test("Pods in the host's network count apart", (t) => {
   const suspect = new Suspect()
   pass(suspect, 2_000, groups)
   t.deepEqual(suspect.dead, ["n3 ipv4 pods", "n3 ipv4 host"])
-  suspect.onAccepted("n3 ipv4 host")
+  suspect.onAccepted("n3 ipv4 host", 0)
   t.deepEqual(suspect.dead, ["n3 ipv4 pods"])
 })
 
@@ -31,14 +31,24 @@ test("a verdict outlasts its Pods as long as their rules do, and then ends", (t)
   t.true(suspect.isEmpty)
 })
 
-test("the Pods are asked in turn, with a control on a third node if there is one, and a Local Service is not asked", (t) => {
-  const served = buildServed([pod(1), pod(2), pod(3), pod(3, { addresses: ["10.0.0.4"] })])
+test("the Pods are asked in turn, first those with a control, and a Local Service is not asked", (t) => {
+  const lone = buildServed([pod(3, { addresses: ["10.0.0.9"] })])
+  const { services } = buildServed([pod(1), pod(2), pod(3), pod(3, { addresses: ["10.0.0.4"] })])
+  const served = { ...lone, services: [...lone.services, ...services] }
   const questions = listQuestions(serviceIp, served, new Set()).get("n3")?.get("n3 ipv4 pods") ?? []
-  function ask(turn: number, ...suspects: readonly string[]) {
-    const { target, control } = selectQuestion(questions, turn, "n1", (node) => suspects.includes(node)) ?? {}
-    return [target?.address, target?.port, control?.address]
-  }
-  t.deepEqual(ask(0, "n3"), ["10.0.0.3", 8080, "10.0.0.2"])
-  t.deepEqual(ask(1, "n3", "n2"), ["10.0.0.4", 8080, "10.0.0.1"])
+  const ask = (turn: number, count: number) =>
+    selectQuestions(questions, { turn, count }, (node) => node === "n2").map(
+      ({ target, control }) => `${target.address}:${target.port} ${control?.address}`,
+    )
+  t.deepEqual(ask(0, 4), ["10.0.0.3:8080 10.0.0.2", "10.0.0.4:8080 10.0.0.2", "10.0.0.9:8080 undefined"])
+  t.deepEqual(ask(4, 1), ["10.0.0.4:8080 10.0.0.2"])
   t.is(listQuestions(serviceIp, buildServed([pod(3)], { externalTrafficPolicy: "Local" }), new Set()).size, 0)
+})
+
+test("the Pod that has accepted is asked first the next time", (t) => {
+  const suspect = new Suspect()
+  pass(suspect, 1_000, ["a"])
+  suspect.onAccepted("a", 7)
+  const facts = { groups: ["a"], detectionMs: 1_500, isSilent: false, isAwaited: false }
+  t.like(Array.from({ length: 20 }, () => suspect.tick(facts)).flat(), [{ turn: 7, count: 1 }])
 })
