@@ -188,8 +188,9 @@ async function askSpeakers(cluster: ApiClient, pods: readonly Pod[], options: Ge
   if (pods.length === 0 || (isSteady && pods.length > maxAsked)) return { statuses: [], silent: new Map() }
   // A new speaker announces before its Pod is ready. Any other that is not ready may be on a dead node, and would time out.
   const live = pods.filter((pod) => areReady([pod]) || (isRestarting(pod) && !pod.metadata?.deletionTimestamp))
-  const nodes = new Set(selectDaemonPods(live).map(({ node }) => node))
-  const asked = (await findSpeakers(cluster, options)).filter(({ name }) => nodes.has(name))
+  const listNodes = (some: readonly Pod[]) => new Set(selectDaemonPods(some).map(({ node }) => node))
+  const down = listNodes(pods).difference(listNodes(live))
+  const asked = (await findSpeakers(cluster, options)).filter(({ name }) => !down.has(name))
   const { answers, silent } = await readSpeakerStatuses(asked, () => ({ services: "layer2" }))
   return { statuses: answers.map(({ status }) => status), silent }
 }
