@@ -184,7 +184,7 @@ try {
   )
   // In the mode nftables, no rule of iptables keeps a packet from kube-proxy, except by dropping it.
   const stopped = proxyMode === "iptables" ? [services.raw, services.nat] : [services.raw]
-  for (const rule of hostRules) await runShellOnHost(leader, `iptables -t ${rule}`)
+  for (const node of layout.nodes) for (const rule of hostRules) await runShellOnHost(node, `iptables -t ${rule}`)
   const detoured = await new Promise<Awaited<ReturnType<typeof holdConnections>>>((resolve, reject) => {
     const back = Promise.withResolvers<void>()
     whileCutOff(victim, async () => {
