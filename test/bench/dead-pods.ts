@@ -105,6 +105,12 @@ async function measure(cluster: DevCluster, shape: string): Promise<void> {
     row("announcing node, UDP", { ip: web.ipv4, protocol: "udp" }, 25, 60),
     row("another node", await addService(cluster, "other", (leader) => leader !== node)),
   ]
+  // The Pod is avoided all the time, so these show what new clients pay.
+  if (shape === "forwarding")
+    rows.push(
+      row("a new client for each request", { ip: web.ipv4, from: "10.9.*.*" }),
+      row("the same, UDP", { ip: web.ipv4, protocol: "udp", from: "10.9.*.*" }, 300, 60),
+    )
   const routed = shape.endsWith("bfd") ? (await addClusterService(cluster, "routed", "routed")).ipv4 : undefined
   if (routed !== undefined) {
     const hinted = await addService(cluster, "hinted", (leader) => leader === node, {

@@ -10,6 +10,8 @@ import { forkInNamespace, killAndWait } from "./process.ts"
 export interface HttpPollResult {
   /** The time at which the request was sent, on the `performance.now()` clock of the process that started the client. */
   readonly atMs: number
+  /** How long it took. */
+  readonly ms?: number
   readonly answer?: string
   readonly error?: string
   /** The TCP source port. It is set only for a failed request. */
@@ -54,7 +56,7 @@ export function startPollingClient(
   /** `sequential` avoids recently used source ports. `ephemeral` lets the kernel choose them, as for an ordinary client. */
   sourcePorts: "sequential" | "ephemeral" = "sequential",
   protocol: "http" | "udp" = "http",
-  /** The source address of the HTTP requests. With `x.y.*.*`, each request has another. */
+  /** The source address of the requests. With `x.y.*.*`, each request has another. */
   from = "",
 ): PollingClient {
   const results: HttpPollResult[] = []
@@ -63,7 +65,7 @@ export function startPollingClient(
   const args = [protocol, serviceIp, from, ...(sourcePorts === "sequential" ? [String(allocateSourcePorts())] : [])]
   const child = forkInNamespace(networkNamespace, fileURLToPath(import.meta.url), args)
   child.on("message", ({ ms, ...result }: Omit<HttpPollResult, "atMs"> & { ms: number }) => {
-    results.push({ atMs: performance.now() - ms, ...result })
+    results.push({ atMs: performance.now() - ms, ms, ...result })
   })
   const failed = () => results.filter(({ error }) => error !== undefined)
   return {
@@ -125,12 +127,12 @@ function sendRequest(host: string, localPort: number | undefined, localAddress?:
 }
 
 /** Sends one datagram, and does not repeat it. */
-function sendQuery(host: string, localPort: number | undefined): Promise<AttemptResult> {
+function sendQuery(host: string, localPort: number | undefined, localAddress?: string): Promise<AttemptResult> {
   const socket = createSocket(host.includes(":") ? "udp6" : "udp4")
   return new Promise<AttemptResult>((resolve) => {
     socket.on("message", (answer) => resolve({ answer: String(answer) }))
     socket.on("error", ({ message }) => resolve({ error: message }))
-    socket.bind(localPort ?? 0, () => socket.send("?", 80, host))
+    socket.bind(localPort ?? 0, localAddress, () => socket.send("?", 80, host))
     void setTimeout(timeoutMs).then(() => resolve({ error: `no answer in ${timeoutMs} ms` }))
   }).finally(() => socket.close())
 }

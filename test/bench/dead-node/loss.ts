@@ -25,6 +25,8 @@ export interface NodeLossResult {
   readonly failedMs: readonly number[]
   /** The part of `failedMs` whose requests reused the source port of an earlier failed request. */
   readonly reusedPortMs: readonly number[]
+  /** How many of the others have waited for a retransmission, which comes after a second. */
+  readonly delayed: number
   /** When the API server reported the node's Pod as not ready. Infinity if that did not happen during the measurement. */
   readonly notReadyMs: number
 }
@@ -143,7 +145,8 @@ function failures(all: readonly HttpPollResult[], fromMs: number, seconds: numbe
   const failed = results.filter(({ error }) => error !== undefined).toSorted((a, b) => a.atMs - b.atMs)
   const reused = failed.filter((one) => mayHitConntrack(one, failed))
   const times = (some: readonly HttpPollResult[]) => some.map(({ atMs }) => atMs - fromMs)
-  return { requests: results.length, failedMs: times(failed), reusedPortMs: times(reused) }
+  const delayed = results.filter(({ error, ms = 0 }) => error === undefined && ms >= 1_000).length
+  return { requests: results.length, delayed, failedMs: times(failed), reusedPortMs: times(reused) }
 }
 
 /**

@@ -36,6 +36,7 @@ const rowOf = (runs: readonly NodeLossResult[]) => ({
   runs: runs.length,
   "Pod not ready, s": formatMedianAndMax(runs.map(({ notReadyMs }) => seconds(notReadyMs))),
   "requests failed": formatMedianAndMax(runs.map(({ failedMs }) => failedMs.length)),
+  "delayed by a second": formatMedianAndMax(runs.map(({ delayed }) => delayed)),
   "last failure, s": formatMedianAndMax(runs.map(lastSeconds)),
   "runs with a reused port": runs.filter(({ reusedPortMs }) => reusedPortMs.length > 0).length,
 })
