@@ -8,7 +8,7 @@ export interface HoldDown {
 const detectionTimesPerHold = 20
 const minHoldMs = 5_000
 /** The hold-down doubles with each flap, up to this multiple of the first. */
-const maxGrowth = 16
+export const maxGrowth = 16
 /** Each interface reports the same return. */
 const sameFlapMs = 1_000
 

@@ -2,6 +2,7 @@
 import fs from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import test, { type ExecutionContext } from "ava"
+import { maxGrowth } from "../../actors/announcer/hold-down.ts"
 import { defaultDetectionMs } from "../../cluster/liveness/settings.ts"
 import { addDualStackService, waitForConvergence } from "../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../lab/lab.ts"
@@ -67,7 +68,8 @@ function awaitLeader({ ips, leader }: Service, timeoutMs: number): Promise<boole
 
 async function awaitSteadyState(service: Service): Promise<void> {
   await waitForConvergence(lab)
-  await awaitLeader(service, 60_000)
+  // The tests cut the same leader off again and again, and each time may double its hold-down.
+  await awaitLeader(service, (maxGrowth + 1) * holdDownMs)
   await sleep(announcementsMs)
 }
 
