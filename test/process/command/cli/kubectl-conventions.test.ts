@@ -22,6 +22,8 @@ const server = await startEmbeddedApi({
   listen: [{}],
   definitions: crds,
   conversions: convertersByCrdName,
+  // Pods that were only just created would look like a restart of the speakers.
+  nowMs: () => Date.now() - 3_600_000,
 })
 for (const object of productionObjects()) server.objects.put(object)
 ava.after.always(() => server.close())
