@@ -95,7 +95,7 @@ export function describeDrainingProblem(problem: DrainingProblem): string {
     case "no-net-admin":
       return "the speaker lacks the capability NET_ADMIN"
     case "no-kernel-support":
-      return `the kernel is older than 5.4, or lacks nf_tables, nft_ct, nft_dup_ipv4 or nft_dup_ipv6 (${problem.error})`
+      return `the kernel is older than 5.4, or lacks nf_tables or nft_ct, or both nft_dup and xt_TEE (${problem.error})`
     case "failed":
       return problem.error
     case "bypassed":

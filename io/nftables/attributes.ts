@@ -32,6 +32,7 @@ const names = {
   objref: ["type", "name"],
   payload: ["to", "header", "offset", "length", "from", "checksumType", "checksumOffset"],
   redir: [],
+  target: ["name", "revision", "info"],
 } as const
 
 export type Kind = keyof typeof names

@@ -161,6 +161,12 @@ export const setHeaderByte = (offset: number, value: number, checksumOffset?: nu
 
 /** Sends a copy of the packet to the neighbor whose address is in the register. The copy's TTL is one lower. */
 export const duplicate = express("dup", { address: 1 })
+/**
+ * Does the same for one fixed neighbor, with the target TEE of iptables. nft cannot read it back. The settings are a struct
+ * xt_tee_tginfo, which starts with the address.
+ */
+export const duplicateTo = (address: string): Expressions =>
+  express("target", { name: "TEE", revision: 1, info: Buffer.concat([toBytes(address)], 40) })
 
 export const addMark = (bits: number): Expressions => [
   ...load(meta("mark")),

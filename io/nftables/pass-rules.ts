@@ -8,6 +8,7 @@
 import { maxHops, probeAddresses } from "../../common/pass-table.ts"
 import { toHostOrder } from "../netfilter.ts"
 import * as nft from "./expressions.ts"
+import type { SharedChain } from "./layout.ts"
 
 /** The maps from a Service address to its first hop, to its second, and so on. */
 export const hopMaps = Array.from({ length: maxHops }, (_, index) => `hop${index + 1}`)
@@ -35,11 +36,25 @@ function hasField(offset: number, length: number, value: number): nft.Rule {
   return [load(nft.header("transport", offset, length)), nft.compare("==", bytes)]
 }
 
+/**
+ * How a packet is sent to another node. The kernel of Talos has only `tee`, which needs a chain for each node. Each map to a
+ * node then has a twin that leads to its chain. One more map from nodes to chains would make `nft list` abort.
+ */
+export type Sender = "dup" | "tee"
+
+export const getTwin = (map: string): string => `${map}-chains`
+
+export const buildGateway = (node: string): SharedChain => ({
+  name: `to-${node.replaceAll(":", "-")}`,
+  buildRules: () => [[nft.duplicateTo(node), nft.decide("drop")]],
+})
+
 /** Returns the rules by chain. `prerouting` runs after conntrack and before kube-proxy's DNAT. */
 export function buildPassRules(
   family: nft.Family,
   interfaceIndex: number,
   probePort: number,
+  sender: Sender,
 ): Readonly<Record<"prerouting" | "probe" | "pass" | "back", readonly nft.Rule[]>> {
   const header = nft.families[family]
   const fields = nft.getFields(family)
@@ -70,7 +85,10 @@ export function buildPassRules(
   const isFromLoopback = [load(nft.meta("iif")), nft.compare("==", toHostOrder(loopbackIndex))]
   const isOwnProbe = [...isFromLoopback, isTcp, ...hasField(4, 4, interfaceIndex)]
   const isVisitor = [...ttl(">", firstTtl - 2 * maxHops), loadTtl, nft.testBits("none", byte(1))]
-  const sendTo = (map: string) => [nft.lookUp(map), nft.duplicate, drop]
+  const sendTo = (map: string, key: nft.Rule, counts: nft.Rule = []) => [
+    ...[...key, nft.lookUp(map), ...counts],
+    ...(sender === "dup" ? [nft.duplicate, drop] : [...key, nft.dispatch(getTwin(map))]),
+  ]
   const hasServicePort = [load(fields.destination, fields.port), nft.isIn("ports")]
 
   return {
@@ -87,8 +105,8 @@ export function buildPassRules(
     ],
     // The speaker sends a probe to its own loopback interface. From there it travels as a client's packet does.
     probe: [
-      [...isOwnProbe, ...hasField(8, 4, probePort), begin, load(fields.sourcePort), ...sendTo("nodes")],
-      [...isOwnProbe, begin, load(fields.port), ...sendTo("nodes")],
+      [...isOwnProbe, ...hasField(8, 4, probePort), begin, ...sendTo("nodes", [load(fields.sourcePort)])],
+      [...isOwnProbe, begin, ...sendTo("nodes", [load(fields.port)])],
       needsLease,
       [...ttl("==", firstTtl - 1), back],
       [...ttl("==", firstTtl - 2), ...sourceMac, nft.isIn("macs"), ...sourceMac, nft.changeSet("update", "answered")],
@@ -102,11 +120,7 @@ export function buildPassRules(
       [...ttl("==", firstTtl), flow, nft.changeSet("update", "flows")],
       ...hopMaps.map((map, index) => [
         ...ttl("==", firstTtl - 2 * index),
-        destination,
-        nft.lookUp(map),
-        ...(index === 0 ? [nft.count("passed")] : []),
-        nft.duplicate,
-        drop,
+        ...sendTo(map, [destination], index === 0 ? [nft.count("passed")] : []),
       ]),
       [flow, nft.changeSet("delete", "flows")],
       [
@@ -116,6 +130,6 @@ export function buildPassRules(
       ],
     ],
     // Returns a packet that another node has passed here.
-    back: [[...isVisitor, ...sourceMac, ...sendTo("peers")]],
+    back: [[...isVisitor, ...sendTo("peers", sourceMac)]],
   }
 }

@@ -12,8 +12,8 @@ import { scanConnections } from "../conntrack.ts"
 import { formatAddress } from "../ip-address.ts"
 import type { SyscallResult } from "../outcome.ts"
 import type { Family } from "./expressions.ts"
-import { type TableLayout, types } from "./layout.ts"
-import { buildPassRules, hopMaps } from "./pass-rules.ts"
+import { type Element, type SetLayout, type TableLayout, types } from "./layout.ts"
+import { buildGateway, buildPassRules, getTwin, hopMaps, type Sender } from "./pass-rules.ts"
 import { Table } from "./table.ts"
 
 const answerTimeoutMs = 60_000
@@ -31,9 +31,20 @@ type PassTable = Table<PassLink, PassEntry>
 export function createPassTableApi(installation: string, family: Family, interfaceName?: string): PassTableApi {
   // nft cannot read other characters in a name.
   const suffix = interfaceName === undefined ? "" : `.${interfaceName.replaceAll(/[^\w.-]/g, "/")}`
-  const table = new Table({ name: installation + suffix, family }, describeTable(family, getProbePort(installation)))
+  const open = (sender: Sender) => {
+    const layout = describeTable(family, getProbePort(installation), sender)
+    return new Table({ name: installation + suffix, family }, sender === "tee" ? addTwins(layout) : layout)
+  }
+  let table = open("dup")
   return {
-    create: (link, entries) => table.create(link, entries),
+    create(link, entries) {
+      table = open("dup")
+      const created = table.create(link, entries)
+      // That is how the kernel refuses an expression that it lacks.
+      if (created.ok || !["ENOENT", "ENOTSUP"].includes(created.error.code)) return created
+      table = open("tee")
+      return table.create(link, entries)
+    },
     update: (link, changes) => table.update(link, changes),
     remove: () => table.remove(),
     read: () => readState(table),
@@ -42,7 +53,7 @@ export function createPassTableApi(installation: string, family: Family, interfa
   }
 }
 
-function describeTable(family: Family, probePort: number): TableLayout<PassLink, PassEntry> {
+function describeTable(family: Family, probePort: number, sender: Sender): TableLayout<PassLink, PassEntry> {
   const { [family]: address, port, mac } = types
   return {
     lease: { key: types.interface, list: ({ interfaceName }) => [interfaceName] },
@@ -60,7 +71,7 @@ function describeTable(family: Family, probePort: number): TableLayout<PassLink,
       flooded: { key: [address], timeoutMs: floodMs, size },
     },
     buildChains: ({ interfaceIndex }) =>
-      Object.entries(buildPassRules(family, interfaceIndex, probePort)).map(([name, rules]) => ({
+      Object.entries(buildPassRules(family, interfaceIndex, probePort, sender)).map(([name, rules]) => ({
         name,
         rules,
         ...(name === base.hook && { base }),
@@ -75,6 +86,25 @@ function describeTable(family: Family, probePort: number): TableLayout<PassLink,
       for (const pod of new Set(endpoints)) yield ["endpoints", [ip, pod]]
       for (const [index, map] of hopMaps.entries()) if (hops[index] !== undefined) yield [map, [ip], [hops[index]]]
     },
+  }
+}
+
+/** The value of each map is a node's address. */
+function addTwins(layout: TableLayout<PassLink, PassEntry>): TableLayout<PassLink, PassEntry> {
+  const sets: Record<string, SetLayout> = { ...layout.sets }
+  for (const [name, { key, value }] of Object.entries(sets)) if (value) sets[getTwin(name)] = { key, value: "chain" }
+  function* double(elements: Iterable<Element> = []): Iterable<Element> {
+    for (const element of elements) {
+      const [set, key, value] = element
+      yield element
+      if (Array.isArray(value)) yield [getTwin(set), key, buildGateway(value.join())]
+    }
+  }
+  return {
+    ...layout,
+    sets,
+    listHead: (link) => double(layout.listHead?.(link)),
+    listEntry: (ip, entry) => double(layout.listEntry(ip, entry)),
   }
 }
 
