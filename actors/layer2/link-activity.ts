@@ -6,6 +6,7 @@ const senderRange = { arp: [28, 32], ndp: [22, 38] } as const
 /** The sender of an ARP or NDP request is recorded at most once in this interval, to limit the CPU use under load. */
 const sampleIntervalMs = 100
 const maxNeighbors = 8
+const arpOperationAt = 21
 
 /** Tracks the ARP and NDP packets that an interface receives. Incoming packets prove that this node's own link works. */
 export class LinkActivity {
@@ -13,12 +14,16 @@ export class LinkActivity {
   receivedMs = -Infinity
   /** The last hosts that sent a request, newest first. This node asks them to test its own link. */
   neighbors: readonly { readonly ip: Ip; readonly mac: string }[] = []
-  /** Set by the watch. Called for each request that was answered with another node's MAC. */
-  onStandIn: ((ip: Ip, requesterMac: string) => void) | undefined
+  /** When the last request of each family arrived. */
+  readonly askedMs = { ipv4: -Infinity, ipv6: -Infinity }
+  /** Set by the watch. Called for each request that was answered. */
+  onReply: ((ip: Ip, requesterMac: string) => void) | undefined
   #sampledMs = -Infinity
 
   onRequest(protocol: "arp" | "ndp", frame: Uint8Array, nowMs: number): void {
     this.receivedMs = nowMs
+    if (protocol === "ndp") this.askedMs.ipv6 = nowMs
+    else if (frame[arpOperationAt] === 1) this.askedMs.ipv4 = nowMs
     if (nowMs - this.#sampledMs < sampleIntervalMs) return
     this.#sampledMs = nowMs
     const ip = ipFromBytes(frame.subarray(senderRange[protocol][0], senderRange[protocol][1]))

@@ -17,7 +17,7 @@ import type {
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
-import { type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
+import { type Ip, type IpFamily, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { listReturnedAddresses } from "./held-bursts.ts"
@@ -128,10 +128,9 @@ class LivenessState implements SegmentEnvironment {
       clockOffsetMs: clock.wallMs() - clock.monotonicMs(),
     })
     config.resources.handoverListeners.add(this.#onHandedOver)
-    config.activity.onStandIn = (ip, mac) =>
+    config.activity.onReply = (ip, mac) =>
       this.#runSupervised(() => {
-        this.#segment.onRequest(ip, mac)
-        this.#schedule()
+        if (this.#segment.onRequest(ip, mac)) this.#schedule()
       })
   }
 
@@ -189,7 +188,7 @@ class LivenessState implements SegmentEnvironment {
   stop(): void {
     this.#isStopped = true
     this.#config.resources.handoverListeners.delete(this.#onHandedOver)
-    this.#config.activity.onStandIn = undefined
+    this.#config.activity.onReply = undefined
     this.#timer?.cancel()
     this.#sockets?.close()
     for (const event of this.#events.splice(0)) this.#log(event)
@@ -281,6 +280,10 @@ class LivenessState implements SegmentEnvironment {
 
   receivedMs(): number {
     return this.#config.activity.receivedMs
+  }
+
+  askedMs(family: IpFamily): number {
+    return this.#config.activity.askedMs[family]
   }
 
   reserveCheckMs(): number {

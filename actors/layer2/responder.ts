@@ -199,7 +199,7 @@ export class Responder {
     }
     if (log.isDebugEnabled !== false) log.debug(`got ${label} request for service IP, sending response`, fields())
     const sent = this.#socket?.send(frame)
-    if (this.answers.getOwnerMac?.(ip) !== undefined) this.#setup.activity.onStandIn?.(ip, formatMac(senderMac))
+    this.#setup.activity.onReply?.(ip, formatMac(senderMac))
     if (isInquiry(bytes, senderIp)) this.#recordProbe(ip, bytes, formatMac(senderMac), sent?.ok === true)
     else if (senderIp !== ip) this.#recordRequester(ip, senderIp, senderMac)
     if (sent?.ok === true) this.#setup.frameCounter.add("responsesSent", ip)

@@ -1,6 +1,6 @@
 import { setLruEntry } from "../../common/collections.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
-import type { Ip } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
 import { mayHaveClients } from "./claims.ts"
 import type { AddressOwnership } from "./ownership.ts"
 import { monitorsPerNode } from "./settings.ts"
@@ -27,14 +27,29 @@ interface Subject {
   /** The requests since its last reply. */
   misses: number
   readonly unanswered: Map<Ip, { readonly sinceMs: number; readonly misses: number }>
+  /** The address of the last request. */
+  asked?: Ip | undefined
+  readonly repliedMs: Partial<Record<IpFamily, number>>
 }
 
-/** Detects switches that drop ARP or NDP for Service addresses. Two monitors ask for the addresses that a speaker names. */
+/** A speaker that tests this node's replies. */
+interface Monitor {
+  readonly mac: string
+  /** What this node names to it next, and when. */
+  readonly ips: Iterator<Ip, undefined>
+  readonly dueMs: number
+  /** The last sample, until a request arrives. */
+  awaited: Ip | undefined
+}
+
+/**
+ * Detects switches that drop ARP or NDP for Service addresses. Two monitors ask for the addresses that a speaker names. A switch
+ * may drop only their requests, as for a sender of 0.0.0.0, so the speaker tells them when one has not arrived.
+ */
 export class ReachabilityChecker {
   readonly #context: SegmentContext
   readonly #ownership: AddressOwnership
-  /** What this node names next to each of its two monitors, and when. */
-  readonly #samples = new Map<string, { readonly ips: Iterator<Ip, undefined>; readonly dueMs: number }>()
+  readonly #monitors = new Map<string, Monitor>()
   readonly #subjects = new Map<string, Subject>()
 
   constructor(context: SegmentContext, ownership: AddressOwnership) {
@@ -48,7 +63,7 @@ export class ReachabilityChecker {
     for (const [name, subject] of this.#subjects) {
       if (nowMs - subject.sampledMs > reportAfterMs) continue
       const isSilent = subject.misses >= minMisses
-      if (!isSilent) responsive.add(name)
+      if (!isSilent && (this.#hasReplied(subject, "ipv4") || this.#hasReplied(subject, "ipv6"))) responsive.add(name)
       for (const [ip, { sinceMs, misses }] of subject.unanswered)
         if (nowMs - sinceMs >= reportAfterMs && (isSilent || misses >= minMisses)) addresses.set(ip, name)
     }
@@ -56,33 +71,43 @@ export class ReachabilityChecker {
   }
 
   /** Picks one of this node's Service addresses for a monitor to test. Undefined if no test is due. */
-  takeSample(monitor: string): Ip | undefined {
+  takeSample({ from, mac }: Heartbeat): Pick<Heartbeat, "sample" | "missed"> | undefined {
     const { host } = this.#context
-    const known = this.#samples.get(monitor)
+    const known = this.#monitors.get(from)
     if (host.nowMs() < (known?.dueMs ?? 0)) return undefined
     let ips = known?.ips ?? this.#ownership.table.listActive()
-    const ip = ips.next().value ?? (ips = this.#ownership.table.listActive()).next().value
-    if (ip !== undefined) setLruEntry(this.#samples, monitor, { ips, dueMs: host.reserveCheckMs() }, monitorsPerNode)
-    return ip
+    const sample = ips.next().value ?? (ips = this.#ownership.table.listActive()).next().value
+    if (sample === undefined) return undefined
+    setLruEntry(this.#monitors, from, { mac, ips, dueMs: host.reserveCheckMs(), awaited: sample }, monitorsPerNode)
+    if (known?.awaited === undefined) return { sample }
+    const isDeaf = host.nowMs() - host.askedMs(getIpFamily(known.awaited)) > reportAfterMs
+    return { sample, missed: isDeaf ? "deaf" : "lost" }
   }
 
-  onAck({ from, mac, sample, addresses }: Heartbeat): void {
+  /** Handles a request that this node has answered. */
+  onRequest(mac: string): void {
+    for (const monitor of this.#monitors.values()) if (monitor.mac === mac) monitor.awaited = undefined
+  }
+
+  onAck({ from, mac, sample, missed, addresses }: Heartbeat): void {
     const { host } = this.#context
     const nowMs = host.nowMs()
     const known = this.#subjects.get(from)
     for (const claim of addresses) if (!mayHaveClients(claim)) known?.unanswered.delete(claim.ip)
     if (sample === undefined) return
     const isCurrent = known !== undefined && nowMs - known.sampledMs <= reportAfterMs
-    const subject: Subject = isCurrent ? known : { sampledMs: 0, requests: 0, misses: 0, unanswered: new Map() }
+    const subject = isCurrent ? known : createSubject()
     setLruEntry(this.#subjects, from, subject, monitorsPerNode)
     subject.sampledMs = nowMs
+    if (missed !== undefined) this.#excuse(subject, missed)
 
     const { unanswered } = subject
     const [oldest = sample] = unanswered.keys()
     // The oldest address without a reply takes turns with the new one. After several misses, all may be unreachable.
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = nowMs, misses = 0 } = unanswered.get(ip) ?? {}
-    if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
+    subject.asked = host.resolve(ip, misses === 0 ? mac : undefined) === "sent" ? ip : undefined
+    if (subject.asked === undefined) return
     subject.misses++
     // An address that gets no ARP or NDP reply may simply have moved. So ask the speaker whether it still announces it.
     if (unanswered.has(oldest)) this.#ownership.query(from, oldest)
@@ -91,11 +116,25 @@ export class ReachabilityChecker {
     unanswered.set(ip, { sinceMs, misses: misses + 1 })
   }
 
+  /** Takes back the last miss. A deaf node keeps it if this one's requests reach others, because the clients' are lost too. */
+  #excuse(subject: Subject, missed: NonNullable<Heartbeat["missed"]>): void {
+    const { asked, unanswered } = subject
+    if (asked === undefined) return
+    const replies = (other: Subject) => other !== subject && this.#hasReplied(other, getIpFamily(asked))
+    if (missed === "deaf" && this.#subjects.values().some(replies)) return
+    if (unanswered.delete(asked)) subject.misses = Math.max(0, subject.misses - 1)
+  }
+
+  #hasReplied({ repliedMs }: Subject, family: IpFamily): boolean {
+    return this.#context.host.nowMs() - (repliedMs[family] ?? -Infinity) <= reportAfterMs
+  }
+
   onClaim(ip: Ip): void {
     for (const subject of this.#subjects.values()) {
       if (!subject.unanswered.delete(ip)) continue
       if (subject.misses > minMisses) subject.unanswered.clear()
       subject.misses = 0
+      subject.repliedMs[getIpFamily(ip)] = this.#context.host.nowMs()
     }
   }
 
@@ -104,3 +143,5 @@ export class ReachabilityChecker {
     this.#subjects.delete(name)
   }
 }
+
+const createSubject = (): Subject => ({ sampledMs: 0, requests: 0, misses: 0, unanswered: new Map(), repliedMs: {} })

@@ -11,6 +11,7 @@ import {
   type HeartbeatClaim,
   heartbeatKinds,
   type HeartbeatSuspect,
+  missedKinds,
 } from "./message.ts"
 
 /*
@@ -130,7 +131,8 @@ export function encodeHeartbeats(
     // This field marks the start of a heartbeat, because one Ethernet frame can carry several heartbeats.
     add(fields.message, heartbeatKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
-    if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
+    const { sample, missed } = message
+    if (sample !== undefined) add(fields.sample, missed ? missedKinds.indexOf(missed) + 1 : 0, ipToBytes(sample))
     for (const claim of message.addresses) add(fields.claim, ...encodeClaim(claim))
     for (const { name, isConfirmed = false } of message.suspects) add(fields.suspect, Number(isConfirmed), name)
   }
@@ -224,8 +226,11 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
       messages.push(message)
     } else if (message === undefined) continue
     else if (type === fields.to) message.to = body.toString("utf8", start, at)
-    else if (type === fields.sample) message.sample = ipFromBytes(body.subarray(start, at))
-    else if (type === fields.suspect) {
+    else if (type === fields.sample) {
+      message.sample = ipFromBytes(body.subarray(start, at))
+      const missed = missedKinds[code - 1]
+      if (missed !== undefined) message.missed = missed
+    } else if (type === fields.suspect) {
       const name = body.toString("utf8", start, at)
       message.suspects.push(code === 0 ? { name } : { name, isConfirmed: true })
     } else if (type === fields.claim) {

@@ -8,6 +8,9 @@ export const claimKinds = ["none", "stands-in", "waits", "stopped", "hands-over"
 export const claimRanks = ["ranks-below-peer", "may-rank-above-peer", "ranks-above-peer"] as const
 export type ClaimRank = (typeof claimRanks)[number]
 
+/** The code of a sample is the position in this list, counted from 1. */
+export const missedKinds = ["lost", "deaf"] as const
+
 /** The maximum number of Service addresses in one heartbeat message. */
 export const maxHeartbeatAddresses = 32
 
@@ -36,6 +39,8 @@ export interface Heartbeat {
   readonly addresses: readonly HeartbeatClaim[]
   /** An address for which the sender answers. The recipient tests that with a request. */
   readonly sample: Ip | undefined
+  /** Set if the request for the previous sample has not arrived. With `deaf`, nobody else's arrive in that family either. */
+  readonly missed?: (typeof missedKinds)[number]
 }
 
 /** A node that does not answer the sender's heartbeats. */

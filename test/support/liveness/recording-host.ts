@@ -32,6 +32,7 @@ export class RecordingHost implements SegmentEnvironment {
   isOnLink = () => true
   getGossipLink = () => undefined
   receivedMs = () => -Infinity
+  askedMs = () => -Infinity
   testLink = () => false
   send(): void {}
   countDrop(): void {}

@@ -28,6 +28,7 @@ const ack: Heartbeat = {
     { ip: ip("192.0.2.2"), kind: "none" },
   ],
   sample: ip("2001:db8::1"),
+  missed: "deaf",
 }
 
 test("a frame is accepted if sender and receiver share any key", (t) => {

@@ -96,6 +96,47 @@ test("an address tries three nodes if the replies of all five are dropped", asyn
   t.deepEqual(listMoves(it), rank(it).slice(1, 3))
 })
 
+/** Starts speakers that do not get the ARP requests that `isDropped` accepts. Each of the three nodes leads some addresses. */
+async function startUnasked(isDropped: (host: string, isFromNode: boolean, address: Ip) => boolean) {
+  let isOn = false
+  const environmentOf = (host: string, environment: Environment): Environment => {
+    const open: Environment["packets"]["open"] = (at, on) => {
+      const frame = (bytes: Uint8Array) => {
+        const isFromNode = bytes[28] === 10 && bytes[31] <= 3
+        if (isOn && bytes[21] === 1 && isDropped(host, isFromNode, ip(bytes.subarray(38, 42).join(".")))) return
+        on.frame(bytes)
+      }
+      return environment.packets.open(at, at.frames === "arp" ? { ...on, frame } : on)
+    }
+    return { ...environment, packets: { ...environment.packets, open } }
+  }
+  const addresses = Array.from({ length: 6 }, (_, i) => ip(`192.0.2.${10 + i}`))
+  const it = cluster(seed, { environmentOf, addresses })
+  await it.settled()
+  listMoves(it)
+  isOn = true
+  return it
+}
+
+for (const [which, isDropped] of Object.entries({
+  "all requests of the nodes": (_, isFromNode) => isFromNode,
+  "the nodes' requests for it": (_, isFromNode, address) => isFromNode && address === web,
+}))
+  test(`an address stays, without a warning, if the switch drops only ${which}`, async (t) => {
+    const it = await startUnasked(isDropped)
+    await it.sim.runFor(2 * limitMs)
+    t.deepEqual(listMoves(it), [])
+    t.deepEqual(checkStatuses(await listStatuses(it)), [])
+    t.deepEqual(await it.client.resolve(web, it.sim), rank(it).slice(0, 1))
+  })
+
+test("an address leaves a node that gets nobody's requests", async (t) => {
+  const it = await startUnasked((host) => host === "charlie")
+  await it.sim.runFor(limitMs)
+  t.deepEqual(listMoves(it), rank(it).slice(1, 2))
+  t.deepEqual(await it.client.resolve(web, it.sim), rank(it).slice(1, 2))
+})
+
 test("a crash of the announcer does not bring an unanswered address back", async (t) => {
   const it = await startFiltered((host, address) => host === "charlie" && address === web)
   await it.sim.runFor(limitMs)

@@ -71,7 +71,7 @@ test("one lost reply is not reported, however long the address waits for its nex
 test("at most 1024 dark addresses are remembered", (t) => {
   const ips = listAddresses(1100)
   const scene = start({ nodes: 2, rankings: new Map(ips.map((ip) => [ip, [0]])) })
-  scene.switch.inspect = () => "drop"
+  dropReplies(scene, ips)
   scene.node(0).reserveCheckMs = () => 0
   scene.run(170_000).node(0).reserveCheckMs = () => scene.nowMs + 10_000
   between(t, scene.run(21_000).node(1).segment?.reachability.addresses.size ?? 0, 1000, 1024)
