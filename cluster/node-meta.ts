@@ -26,7 +26,7 @@ export const maxFaults = 12
 const newFaultBit = 0x100
 /** The index of a reason is its code on the wire, so add new ones at the end. */
 const lastResortReasons = ["not-ready", "warming-up", "hold-down"] as const
-/** Why a speaker reports its own node as last resort (`decisions/announcement/last-resort.ts`). */
+/** Why a speaker reports its own node as last resort (`decisions/announcement/fitness.ts`). */
 export type ReportedLastResort = (typeof lastResortReasons)[number]
 const flags = {
   drained: 1,
@@ -253,7 +253,7 @@ export interface NodeMeta {
   /** The node's links that are down. Absent if all links that affect an election are up. */
   readonly downLinks?: DownLinks
   readonly lastResort?: ReportedLastResort
-  /** The interfaces of the L2Advertisements for which the node has no usable interface, from `hashInterfaceName`. */
+  /** The interfaces of the L2Advertisements for which the node has no usable interface, from `hashName`. */
   readonly missingInterfaces?: readonly number[]
   /**
    * Connection draining works between the nodes that have the same number, unless it is `noPassGroup`. Absent for a speaker of
@@ -264,15 +264,15 @@ export interface NodeMeta {
   readonly provenPlanes?: number
   /** True until the speaker knows the members, and so whether one of them has replaced its node. */
   readonly isStarting?: true
-  /** The silent nodes that this one would tell by heartbeat that they were replaced, from `hashInterfaceName`. */
+  /** The silent nodes that this one would tell by heartbeat that they were replaced, from `hashName`. */
   readonly replaced?: readonly number[]
-  /** The pools that stay in layer 2 until their BGP resources are valid, from `hashInterfaceName`. */
+  /** The pools that stay in layer 2 until their BGP resources are valid, from `hashName`. */
   readonly keptPools?: readonly number[]
   /** True if another speaker keeps a pool that this one has in no L2Advertisement. */
   readonly lacksKeptPool?: true
   /** What keeps the node from serving some addresses. Absent for a speaker before 0.2.0, whose elections ignore faults. */
   readonly faults?: readonly NodeFault[]
-  /** The addresses of other nodes for which this one gets no reply. `node` is from `hashInterfaceName`. */
+  /** The addresses of other nodes for which this one gets no reply. `node` is from `hashName`. */
   readonly unanswered?: readonly { readonly node: number; readonly scope: number }[]
   /** True while kube-proxy passes its health check. */
   readonly isProxyUp?: true
@@ -292,7 +292,7 @@ export const noPassGroup = 0
 export interface DownLinks {
   /**
    * The interfaces that are down and are listed in an L2Advertisement. Each is given as the hash of its name
-   * (`hashInterfaceName`).
+   * (`hashName`).
    */
   readonly interfaces: readonly number[]
   /** The subnets that the node reaches only through links that are down or, for IPv6, cannot answer NDP. */
@@ -347,5 +347,5 @@ export function decodeNodeMeta(meta: Uint8Array = new Uint8Array()): NodeMeta | 
   return sections && { version, macs, ...sections }
 }
 
-/** Returns a 16-bit hash of an interface name. Interfaces whose hashes collide are treated as one. */
-export const hashInterfaceName = (name: string): number => Number.parseInt(hash("sha256", name, "hex").slice(0, 4), 16)
+/** Returns the 16 bits by which gossip names an interface, a node or a pool. Names whose hashes collide count as one. */
+export const hashName = (name: string): number => Number.parseInt(hash("sha256", name, "hex").slice(0, 4), 16)

@@ -1,4 +1,4 @@
-import { describeLastResort } from "../decisions/announcement/last-resort-reason.ts"
+import { describeUnfit } from "../decisions/announcement/fitness.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { findBgpLastResort, listLayer2Reasons } from "./steps/unannounced/reasons.ts"
 
@@ -13,7 +13,7 @@ export function listLastResorts({ announced: { layer2, verdicts }, nodes }: Diag
     const reason = ranked.get(node) ?? findBgpLastResort(verdict)
     if (reason === undefined) return
     const condition = reason === "not-ready" ? nodes.get(node)?.notReady : undefined
-    const text = `${node} is the last resort because ${describeLastResort(reason)}${condition ? ` (${condition})` : ""}`
+    const text = `${node} is the last resort because ${describeUnfit(reason)}${condition ? ` (${condition})` : ""}`
     found.push({ node, text, isFault: reason === "not-ready" })
   })
   return found.sort((a, b) => Number(b.isFault) - Number(a.isFault))

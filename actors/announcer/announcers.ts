@@ -1,6 +1,6 @@
 import { type DrainingAddress, describeAddress } from "../../decisions/draining/announcers.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { allowsHandover, findIneligibleReason } from "../../decisions/announcement/fitness.ts"
 import type { DrainingNode } from "../../decisions/draining/segment.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AnnouncerCache } from "./cache.ts"
@@ -28,7 +28,8 @@ export const listDrainingNodes = ({ byName }: KnownMembers, view: ClusterView): 
   [...byName.values()].map((member) => {
     const { name, nodeMeta } = member
     const isUp = isLiveMember(member) || nodeMeta?.isRestarting === true
-    const isBroken = ["network-unavailable", "out-of-service"].includes(findIneligibleReason(view, name) ?? "")
+    const reason = findIneligibleReason(view, name)
+    const isBroken = reason !== undefined && !allowsHandover(reason)
     const state = isBroken ? "down" : isUp ? "up" : member.state === "left" ? "leaving" : "down"
     const { addresses: linkIps = [], macs = [], provenPlanes } = nodeMeta ?? {}
     return {

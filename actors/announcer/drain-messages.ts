@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/objects.ts"
-import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { IneligibleReason } from "../../decisions/announcement/fitness.ts"
 
 /** The reply to a shutdown request. */
 export interface ShutdownPlan {

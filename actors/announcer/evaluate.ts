@@ -10,23 +10,24 @@ import { memoize, setOrDelete, takeSetValues } from "../../common/collections.ts
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
+import { hasDrainingTaint, isDeparting } from "../../decisions/announcement/fitness.ts"
 import type { ElectionMeta } from "../../decisions/announcement/policies.ts"
 import { listForeignSpeakers } from "../../decisions/announcement/ring-rules.ts"
 import { findSharingParts, buildSharedAddress } from "../../decisions/announcement/shared-address.ts"
 import { compareViews, isAffected } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import { summarizeService } from "../node-health/stale-rules.ts"
 import { findDrainedNodes } from "./drain.ts"
 import { collectElectionMeta, updateSpreadAssignment } from "./election-inputs.ts"
 import {
   buildDecisionInputs,
+  type CachedService,
   listDecidedInputs,
   isManagedService,
   listAdvertisedPrefixes,
   updateCachedService,
 } from "./cache.ts"
 import { compileUsable } from "../../config/compile.ts"
-import { rateNode } from "../../decisions/announcement/last-resort.ts"
 import { limitToKeepers } from "./keepers.ts"
 import { collectLastResort } from "./last-resort.ts"
 import { collectDownLinks, collectPassGroups, decideLiveness, listOtherSpeakers } from "./members.ts"
@@ -68,7 +69,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     leaving: drain.isLeaving || undefined,
   })
   const { resources } = configuration
-  const clusterWide = resources && rateNode(view, config.nodeName) === "departing" && compileClusterWide(resources)
+  const clusterWide = resources && isDeparting(view, config.nodeName) && compileClusterWide(resources)
   return clusterWide ? { ...view, clusterWide } : view
 }
 
@@ -256,6 +257,18 @@ function requestDecision(
   return true
 }
 
+/** Without kube-proxy, the Service's clients fail from now on, so the check of the faults must not wait. */
+export function markChanged(
+  { own, health }: AnnouncerState,
+  record: CachedService,
+  { environment, timers }: ActorContext<AnnouncerMessage>,
+): void {
+  const wasServed = record.changedMs <= (health?.proxyAnsweredMs ?? -Infinity)
+  if (wasServed && own.faults.some(({ cause }) => cause === "no-kube-proxy"))
+    timers.set("faults", 0, { kind: "faults-due" })
+  record.changedMs = environment.clock.monotonicMs()
+}
+
 /** Stores a changed Service and queues the decision whether to announce it. Starts an actor for a new managed Service. */
 export function onServiceChanged(
   state: AnnouncerState,
@@ -265,6 +278,7 @@ export function onServiceChanged(
 ): void {
   const { cache, config, pending } = state
   let record = cache.records.get(key)
+  const isNew = record === undefined
   if (record === undefined) {
     if (!isManagedService(service, config.loadBalancerClass)) return
     const actor = context.spawn({
@@ -273,10 +287,11 @@ export function onServiceChanged(
       config: { key, api: config.api, announcer: context.self },
       started: () => ({ kind: "service-started", key }),
     })
-    record = { service, actor, starts: 0, decided: [], requested: undefined, ips: [] }
+    record = { service, actor, starts: 0, decided: [], requested: undefined, ips: [], changedMs: -Infinity }
     cache.records.set(key, record)
     pending.undecided.add(key)
   }
+  if (isNew || summarizeService(record.service) !== summarizeService(service)) markChanged(state, record, context)
   for (const ip of record.ips) pending.sharing.add(ip)
   const ips = service ? parseCurrentAddresses(service) : []
   if (service !== undefined && cache.isSynced && cache.connection?.connected !== false)

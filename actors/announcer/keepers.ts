@@ -1,7 +1,7 @@
 // A speaker that starts while a pool is kept in layer 2 (`config/kept-layer2.ts`) knows nothing of that, and must not be elected.
 // The keepers name the pool in gossip, and that speaker replies with a flag. So all exclude the same nodes.
 import type { Member } from "../../cluster/messages.ts"
-import { hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashName, type NodeMeta } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { limitKeptLayer2, listKeptPools } from "../../config/kept-layer2.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
@@ -14,10 +14,10 @@ export function buildKeeperMeta(
   members: Members,
 ): Pick<NodeMeta, "keptPools" | "lacksKeptPool"> {
   if (snapshot === undefined) return {}
-  const kept = listKeptPools(snapshot).map(hashInterfaceName)
+  const kept = listKeptPools(snapshot).map(hashName)
   const named = new Set(members.values().flatMap((one) => (isLiveMember(one) && one.nodeMeta?.keptPools) || []))
   const inLayer2 = snapshot.pools.values().filter(({ l2Advertisements }) => l2Advertisements.length > 0)
-  const isLacking = named.size > 0 && !named.isSubsetOf(new Set(inLayer2.map(({ name }) => hashInterfaceName(name))))
+  const isLacking = named.size > 0 && !named.isSubsetOf(new Set(inLayer2.map(({ name }) => hashName(name))))
   return omitUndefined({ keptPools: kept.length > 0 ? kept : undefined, lacksKeptPool: isLacking || undefined })
 }
 

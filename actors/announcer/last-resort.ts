@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { hashInterfaceName, type NodeMeta, type ReportedLastResort } from "../../cluster/node-meta.ts"
+import { hashName, type NodeMeta, type ReportedLastResort } from "../../cluster/node-meta.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type FaultReport, selectFaults } from "../../decisions/announcement/faults.ts"
@@ -8,7 +8,7 @@ import type { Layer2Report } from "../layer2/messages.ts"
 import type { NodeHealth } from "../node-health/messages.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 import { isLiveMember, type KnownMembers } from "./members.ts"
-import type { OwnFaults } from "./own-faults.ts"
+import type { OwnFaults } from "../node-health/faults.ts"
 import { isReplaced } from "./replaced.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -90,5 +90,5 @@ function listMissingInterfaces(node: string, { pools }: ConfigSnapshot, report: 
           : [],
       ),
   )
-  return names.size === 0 ? undefined : [...names].sort().slice(0, maxMissing).map(hashInterfaceName)
+  return names.size === 0 ? undefined : [...names].sort().slice(0, maxMissing).map(hashName)
 }

@@ -7,7 +7,7 @@ import type { Layer2Report } from "../layer2/messages.ts"
 import { buildKeeperMeta } from "./keepers.ts"
 import type { KnownMembers } from "./members.ts"
 import type { NodeHealth } from "../node-health/messages.ts"
-import type { OwnFaults } from "./own-faults.ts"
+import type { OwnFaults } from "../node-health/faults.ts"
 import { listReplaced } from "./replaced.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 

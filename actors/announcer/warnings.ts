@@ -1,11 +1,7 @@
 import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
-import {
-  describeIneligible,
-  isDrainReason,
-  type IneligibleReason,
-} from "../../decisions/announcement/node-eligibility.ts"
+import { describeUnfit, type IneligibleReason, isDrainReason } from "../../decisions/announcement/fitness.ts"
 
 /** A warning or error to log about a Service's announcement decision. Where MetalLB logs the same problem, its text is used. */
 export interface AnnouncementWarning {
@@ -38,7 +34,7 @@ export function findWarnings({ decision, reasons }: ServiceVerdict): readonly An
       addWarning("warn", describeBgpReason(reason), { event: conflictEvent })
     } else if (reason.rule === "node-ineligible" && !isDrainReason(reason.reason)) {
       // A drained node gets no warning, because an operator drained it on purpose.
-      const message = `this node may not announce Services because ${describeIneligible(reason.reason)}`
+      const message = `this node may not announce Services because ${describeUnfit(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",
         reason: metallbReasons[reason.reason] ?? "",

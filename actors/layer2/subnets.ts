@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import { hashInterfaceName, type NodeMetaSubnets } from "../../cluster/node-meta.ts"
+import { hashName, type NodeMetaSubnets } from "../../cluster/node-meta.ts"
 import { memoize } from "../../common/collections.ts"
 import { getIpFamily, type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { getAddressBits, parsePrefix, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
@@ -12,7 +12,7 @@ export function collectSubnets(links: Iterable<Pick<NetworkInterface, "name" | "
 /** Returns the subnets of one interface. */
 export const getLinkSubnets = memoize(({ name, addresses }: Pick<NetworkInterface, "name" | "addresses">) => {
   const prefixes = new Set(addresses.flatMap((address) => toSubnet(address)?.text ?? []))
-  return [...prefixes].sort().map((prefix) => ({ interface: hashInterfaceName(name), prefix }))
+  return [...prefixes].sort().map((prefix) => ({ interface: hashName(name), prefix }))
 })
 
 /** Returns the subnets of one interface, parsed. */

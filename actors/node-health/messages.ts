@@ -29,6 +29,8 @@ export interface NodeHealth {
   readonly isKubeProxyUp?: boolean
   /** Whether it has passed one of the last three checks. When it is removed from all nodes, none then looks better. */
   readonly isProxyAnswering?: boolean
+  /** When it passed its last check. It is set only once that is three checks ago. */
+  readonly proxyAnsweredMs?: number
   /** Absent until the node has had a gateway. */
   readonly gateways?: readonly Ip[]
 }

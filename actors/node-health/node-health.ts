@@ -82,8 +82,10 @@ function handle(state: HealthState, message: Message, context: Context): HealthS
       context.timers.set("silence", proxySilenceMs, { kind: "proxy-silent" })
       context.timers.set("late", proxyLateMs, { kind: "proxy-late" })
       return withHealth(state, { isKubeProxyUp: true, isProxyAnswering: true })
-    case "proxy-late":
-      return withHealth(state, { isProxyAnswering: false })
+    case "proxy-late": {
+      const proxyAnsweredMs = context.environment.clock.monotonicMs() - proxyLateMs
+      return withHealth(state, { isProxyAnswering: false, ...(state.health.isProxyAnswering && { proxyAnsweredMs }) })
+    }
     case "proxy-silent":
       return withHealth(state, { isKubeProxyUp: false })
   }

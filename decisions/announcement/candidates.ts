@@ -8,10 +8,14 @@ import { isLinkDown } from "./down-links.ts"
 import { mergeInterfaces } from "./interfaces.ts"
 import type { ElectionPrecedence } from "./criteria.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, hasOnlyTcp, type LocalEndpoints } from "./endpoints.ts"
-import { findFault } from "./faults.ts"
-import { findLayer2LastResort } from "./last-resort.ts"
-import { isOutage } from "./last-resort-reason.ts"
-import { describeIneligible, isDrainReason, type IneligibleReason, findIneligibleReason } from "./node-eligibility.ts"
+import {
+  describeUnfit,
+  findIneligibleReason,
+  type IneligibleReason,
+  isDrainReason,
+  isIneligibleReason,
+  judgeNode,
+} from "./fitness.ts"
 import { getElectionIp, type ServicePart } from "./parts.ts"
 import {
   describeSubnetMismatch,
@@ -88,6 +92,7 @@ export function buildElectionContext(
     hasOnlyTcp(service) &&
     !mayShare(service) &&
     canPassBetween(local?.byNode.keys() ?? advertisements.flatMap(({ nodes }) => [...nodes]), view)
+  const target = { protocol: "layer2", ips: all, advertisements, keepsConnections } as const
   return {
     ips: all,
     ip: shared?.ips[0] ?? getElectionIp(service, ips[0], view),
@@ -99,11 +104,7 @@ export function buildElectionContext(
       local,
       leavesEarly:
         local && (view.hasEagerSpeaker === true || (local.isTcp && canPassBetween(local.byNode.keys(), view))),
-      getLastResort(node) {
-        const reason = findLayer2LastResort(view, node, advertisements)
-        const fault = findFault(view, node, "layer2", all, keepsConnections)
-        return isOutage(fault) && reason !== "no-interface" ? fault : (reason ?? fault)
-      },
+      getLastResort: (node) => judgeNode(view, node, target)[0],
     },
     policies,
     view,
@@ -210,6 +211,7 @@ export function computePreferenceScore(node: string, advertisements: readonly L2
 
 export function describeExclusion(reason: ExclusionReason): string {
   if (typeof reason === "object") return describeSubnetMismatch(reason)
+  if (reason === "link-down" || isIneligibleReason(reason)) return describeUnfit(reason)
   switch (reason) {
     case "not-a-member":
       return "the node's speaker is not running or not reachable, according to memberlist"
@@ -219,17 +221,8 @@ export function describeExclusion(reason: ExclusionReason): string {
       return "externalTrafficPolicy is Local and the node has no ready endpoint"
     case "address-of-other-node":
       return "the Service's address is another node's own IP address"
-    case "link-down":
-      return "the node's link to the network of the Service's address is down, or has no usable IPv6 link-local address"
     case "drain-unsupported":
       return "the node's speaker does not support `troupe drain`, and another node is being drained"
-    case "network-unavailable":
-    case "exclude-label":
-    case "out-of-service":
-    case "drain-taint":
-    case "drain-command":
-    case "leaving":
-      return describeIneligible(reason)
   }
 }
 

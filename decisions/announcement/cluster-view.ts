@@ -1,22 +1,13 @@
-import type { DownLinks, NodeFault, ReportedLastResort } from "../../cluster/node-meta.ts"
-import type { ParsedNode } from "../../config/objects.ts"
+import type { DownLinks } from "../../cluster/node-meta.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
+import type { Signs } from "./fitness.ts"
 import type { ElectionMeta } from "./policies.ts"
 import type { RingSupport } from "./ring-rules.ts"
 
 /** An immutable snapshot of the cluster state from which this speaker decides which Services to announce. */
-export interface ClusterView extends RingSupport {
-  readonly nodeName: string
-  readonly snapshot: ConfigSnapshot
+export interface ClusterView extends RingSupport, Signs {
   /** The configuration with the BGPAdvertisements of other nodes too. Only a node that is `departing` needs it. */
   readonly clusterWide?: ConfigSnapshot
-  readonly nodes: ReadonlyMap<string, ParsedNode>
-  /**
-   * The nodes whose speaker is alive or suspect according to gossip. There are two special values:
-   * - `off`: gossip is disabled, so every Node counts as alive.
-   * - `unknown`: gossip has not listed its members yet, so no election is held.
-   */
-  readonly speakers: ReadonlySet<string> | "off" | "unknown"
   /** The nodes with a speaker, alive or not, according to gossip or the speaker Pods. If absent, any Node may have a speaker. */
   readonly speakerNodes?: ReadonlySet<string>
   /**
@@ -24,14 +15,6 @@ export interface ClusterView extends RingSupport {
    * Absent if all links are up, or while a MetalLB speaker runs: MetalLB elects nodes regardless of their links.
    */
   readonly downLinks?: ReadonlyMap<string, DownLinks>
-  /** The nodes whose speaker reports them as last resort, including this one. Absent if there are none. */
-  readonly lastResort?: ReadonlyMap<string, ReportedLastResort>
-  /** See `selectFaults`. */
-  readonly faults?: ReadonlyMap<string, readonly NodeFault[]>
-  /** The taint keys that make a node the last resort. Default: `defaultLastResortTaints`. */
-  readonly lastResortTaints?: readonly string[]
-  /** `NodeMeta.missingInterfaces` by node. Absent if no node misses an interface. */
-  readonly missingInterfaces?: ReadonlyMap<string, readonly number[]>
   /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
   /** The interfaces that exist on this node and appear in an L2Advertisement. Absent until the layer 2 thread first reports. */
@@ -43,17 +26,12 @@ export interface ClusterView extends RingSupport {
   readonly loadBalancerClass?: string
   /** Set to predict the decisions of MetalLB's speaker. */
   readonly hasMetallbRules?: true
-  readonly ignoreExcludeLoadBalancer: boolean
-  /** The nodes drained by `troupe drain`. Absent if there are none. */
-  readonly drained?: ReadonlySet<string>
   /** The nodes whose speaker does not support `troupe drain`, such as MetalLB's. Set only while a node is drained. */
   readonly withoutDrainSupport?: ReadonlySet<string>
   /** `NodeMeta.passGroup` of the nodes on which connection draining works. Absent if there are none. */
   readonly passGroups?: ReadonlyMap<string, number>
   /** True while a live speaker leaves the node of a terminating Pod even without connection draining. All must then elect so. */
   readonly hasEagerSpeaker?: boolean
-  /** True while this speaker shuts down. */
-  readonly leaving?: boolean
   /** True if fast failover is on. The speaker then works out in advance when it must take over each layer 2 address. */
   readonly hasFailoverRanks?: boolean
   /** Inputs for layer 2 election policies. Absent if no L2Advertisement sets a policy, or if no gossip data is available. */

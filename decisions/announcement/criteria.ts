@@ -1,5 +1,5 @@
 import type { LocalEndpoints } from "./endpoints.ts"
-import { describeLastResort, isOutage, type LastResortReason } from "./last-resort-reason.ts"
+import { describeUnfit, type LastResortReason, rows as reasons } from "./fitness.ts"
 import type { RingSupport } from "./ring-rules.ts"
 
 /** What the layer 2 election knows about a node. Only a row of `criteria` can add a field. */
@@ -53,12 +53,14 @@ const lastResort = {
   read: (node: string, { getLastResort }: ElectionPrecedence) => getLastResort?.(node),
 } as const
 
+const getSeverity = (reason: LastResortReason | undefined) => reason && reasons[reason].severity
+
 /** The criteria of the layer 2 election. The first in which two nodes differ decides. If none does, their digests decide. */
 const criteria: readonly { [Field in StandingField]: Criterion<Field> }[StandingField][] = [
   // Without an interface, a node serves nobody. Other last-resort nodes may well serve more than a node without an endpoint.
   {
     ...lastResort,
-    cost: ({ lastResort }) => Number(lastResort === "no-interface"),
+    cost: ({ lastResort }) => Number(getSeverity(lastResort) === "mute"),
     // The other row of this field gives the reason.
     describe: () => false,
     inSpread: "never",
@@ -94,8 +96,8 @@ const criteria: readonly { [Field in StandingField]: Criterion<Field> }[Standing
   },
   {
     ...lastResort,
-    cost: ({ lastResort }) => Number(lastResort !== undefined) + Number(isOutage(lastResort)),
-    describe: ({ lastResort }) => lastResort !== undefined && `last resort because ${describeLastResort(lastResort)}`,
+    cost: ({ lastResort }) => Number(lastResort !== undefined) + Number(getSeverity(lastResort) === "failing"),
+    describe: ({ lastResort }) => lastResort !== undefined && `last resort because ${describeUnfit(lastResort)}`,
     inSpread: "for-now",
   },
   {

@@ -1,4 +1,4 @@
-import { type DownLinks, hashInterfaceName } from "../../cluster/node-meta.ts"
+import { type DownLinks, hashName } from "../../cluster/node-meta.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ClusterView } from "./cluster-view.ts"
@@ -14,7 +14,7 @@ export function selectDownLinks(
   },
   clusterState: ClusterView,
 ): DownLinks | undefined {
-  const interfaces = failedLinks.interfaces.filter((name) => clusterState.interfaces?.has(name)).map(hashInterfaceName)
+  const interfaces = failedLinks.interfaces.filter((name) => clusterState.interfaces?.has(name)).map(hashName)
   const subnets = failedLinks.subnets.filter((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
     const blocks = clusterState.snapshot.pools.values().flatMap((pool) => pool.blocks)
@@ -32,7 +32,7 @@ export function isLinkDown(
   interfaces: "all" | readonly string[],
   down: DownLinks,
 ): boolean {
-  const tags = interfaces === "all" ? undefined : interfaces.map(hashInterfaceName)
+  const tags = interfaces === "all" ? undefined : interfaces.map(hashName)
   if (tags?.every((tag) => down.interfaces.includes(tag)) === true) return true
   return down.subnets.some((subnet) => {
     const prefix = parsePrefix(subnet.prefix)

@@ -1,6 +1,6 @@
 import type { ExclusionReason } from "./candidates.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
-import { allowsHandover, type IneligibleReason } from "./node-eligibility.ts"
+import { allowsHandover, type IneligibleReason } from "./fitness.ts"
 
 export interface NodeEligibility {
   readonly node: string

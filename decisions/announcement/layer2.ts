@@ -5,7 +5,6 @@ import type { Verdict } from "../verdict.ts"
 import {
   selectAdvertisements,
   listConsideredNodes,
-  type ExclusionReason,
   type ElectionScope,
   buildElectionContext,
   computePreferenceScore,
@@ -19,13 +18,7 @@ import { selectCandidates, type NodeEligibility } from "./electorate.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import { mergeInterfaces, areInterfacesMissing } from "./interfaces.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
-import {
-  allowsHandover,
-  isDrainReason,
-  type IneligibleReason,
-  findIneligibleReason,
-  withdrawalReasons,
-} from "./node-eligibility.ts"
+import { allowsHandover, findIneligibleReason, isDrainReason, isIneligibleReason, rows } from "./fitness.ts"
 import { resolvePolicies, listPolicyReasons, getElectionPrecedence } from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
@@ -96,7 +89,7 @@ export function decideLayer2(
   const services = shared?.services.filter((key) => key !== service.key)
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findIneligibleReason(view, me)
-  const withdrawal = own !== undefined && isDrainReason(own) ? withdrawalReasons[own] : "notOwner"
+  const withdrawal = own !== undefined && isDrainReason(own) ? rows[own].withdrawal : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
@@ -155,9 +148,6 @@ export function isOnlyDrained(verdict: Verdict<Layer2Decision, Layer2Reason>, no
 
 const findOwnExclusion = ({ reasons }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string) =>
   reasons.filter((reason) => reason.rule === "candidate-excluded").find(({ node }) => node === nodeName)?.reason
-
-const isIneligibleReason = (reason: ExclusionReason | undefined): reason is IneligibleReason =>
-  typeof reason === "string" && Object.hasOwn(withdrawalReasons, reason)
 
 function withhold(
   reason: WithdrawalReason,

@@ -1,4 +1,4 @@
-import { hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashName, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -17,7 +17,7 @@ export type ElectionMeta =
   /** Election policies need heartbeats, and the support of every speaker. */
   | { readonly kind: "off"; readonly reason: string }
 
-/** The subnets that a speaker publishes by gossip. `interface` is a hash of the interface name, from `hashInterfaceName`. */
+/** The subnets that a speaker publishes by gossip. `interface` is a hash of the interface name, from `hashName`. */
 export interface NodeSubnets {
   /** True if the node has more subnets than fit into its gossip metadata. */
   readonly isTruncated: boolean
@@ -99,7 +99,7 @@ export function findSubnetMismatch(
   if (subnets === undefined) return { kind: "subnets-unknown" }
   // The list was too long for gossip, so assume that the node is in the subnet.
   if (subnets.isTruncated) return undefined
-  const tags = interfaces === "all" ? undefined : new Set(interfaces.map(hashInterfaceName))
+  const tags = interfaces === "all" ? undefined : new Set(interfaces.map(hashName))
   const outside = ips.find(
     (ip) => !subnets.list.some((subnet) => (tags?.has(subnet.interface) ?? true) && prefixContains(subnet.prefix, ip)),
   )

@@ -1,11 +1,9 @@
 // A switch can drop one node's replies for Service addresses. Its monitors tell it through gossip, and it gives those addresses up.
-import { hashInterfaceName, maxFaults, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashName, maxFaults, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { listScopes } from "./faults.ts"
+import { listScopes, maxSingle } from "./faults.ts"
 
-/** With more unanswered addresses of one pool, family and node, all count. The monitors test too few to agree on each. */
-const maxSingle = 4
 /** A cloud may drop the replies of every node. */
 const maxNodes = 3
 /** Only an announcement shows whether the fault is over. */
@@ -15,7 +13,7 @@ export const retryMs = 600_000
 export function listUnanswered(nodes: ReadonlyMap<Ip, string>, snapshot: ConfigSnapshot): NodeMeta["unanswered"] {
   const all = [...nodes].map(([ip, name]) => {
     const [pool = 0, scope = 0] = listScopes("layer2", ip, snapshot)
-    return { node: hashInterfaceName(name), pool, scope }
+    return { node: hashName(name), pool, scope }
   })
   const listed = [...Map.groupBy(all, ({ node, pool }) => `${node} ${pool}`).values()].flatMap((some) =>
     some.length > maxSingle
@@ -39,7 +37,7 @@ export function judgeUnanswered(
   announced: Iterable<Ip>,
   snapshot: ConfigSnapshot,
 ): ReadonlySet<number> {
-  const tag = hashInterfaceName(self)
+  const tag = hashName(self)
   const reports = others.filter(({ unanswered }) => unanswered?.some(({ node }) => node === tag))
   // A monitor at the end of a lossy path is not heard, and must not outvote one that is.
   const monitors = new Set([...heard, ...reports.map(({ name }) => name)]).size

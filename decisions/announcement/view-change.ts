@@ -5,8 +5,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { dependsOnPeers } from "./conflicts.ts"
 import { hasLocalTrafficPolicy } from "./endpoints.ts"
-import { findLastResort, rateNode } from "./last-resort.ts"
-import { findIneligibleReason } from "./node-eligibility.ts"
+import { findIneligibleReason, isDeparting, judgeNode } from "./fitness.ts"
 import type { NodeSubnets } from "./policies.ts"
 import { type ElectionInput, entersShortlist, hasSpeaker, type ElectionShortlist } from "./shortlist.ts"
 
@@ -49,7 +48,7 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
     // A node without a link announces only if no other node has one, so a change to one node can affect any other.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     // The AS path of a departing node depends on all others.
-    if (rateNode(after, after.nodeName) === "departing") return "all"
+    if (isDeparting(after, after.nodeName)) return "all"
     // A node outside a shortlist may now win. Speakers that missed it would keep the old leader.
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -135,8 +134,7 @@ function createNodeReader(view: ClusterView) {
       nodes.has(node),
       hasSpeaker(node, view),
       nodesWithoutPeer?.has(node) === true,
-      findLastResort(view, node),
-      rateNode(view, node),
+      judgeNode(view, node),
       speakers === "off" && nodes.get(node)?.notReady === undefined,
       view.missingInterfaces?.get(node),
       layer2.map((advertisement) => advertisement.nodes.has(node) && (advertisement.scores.get(node) ?? 0)),

@@ -1,4 +1,4 @@
-import { hashInterfaceName, noPassGroup } from "../../cluster/node-meta.ts"
+import { hashName, noPassGroup } from "../../cluster/node-meta.ts"
 import type { ClusterView } from "../announcement/cluster-view.ts"
 import type { LinkStatus } from "./status.ts"
 
@@ -25,7 +25,7 @@ export function updatePassGroup(
   const faulty = links.filter(({ problem, silent }) => (problem ? problem.rule !== "starting" : silent.length > 0))
   const barredMs = faulty.some(({ addresses }) => addresses !== undefined) ? nowMs + barMs : before.barredMs
   if (subnet === undefined || faulty.length > 0 || nowMs < barredMs) return { id: noPassGroup, barredMs }
-  return links.some(({ problem }) => problem !== undefined) ? before : { id: hashInterfaceName(subnet) || 1, barredMs }
+  return links.some(({ problem }) => problem !== undefined) ? before : { id: hashName(subnet) || 1, barredMs }
 }
 
 /** Returns true if connections survive a move between any two of these nodes. Those without a live speaker do not count. */

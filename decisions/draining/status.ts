@@ -1,4 +1,4 @@
-import { hashInterfaceName } from "../../cluster/node-meta.ts"
+import { hashName } from "../../cluster/node-meta.ts"
 import type { PassCounts } from "../../common/pass-table.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 
@@ -64,7 +64,7 @@ const findSigns = (interfaces: readonly string[]) =>
 /** Returns a number that is the same on nodes with the same data planes, or undefined if there is none. */
 export function tagDataPlanes(interfaces: readonly string[]): number | undefined {
   const names = findSigns(interfaces).map(({ name }) => name)
-  return names.length === 0 ? undefined : hashInterfaceName(names.join())
+  return names.length === 0 ? undefined : hashName(names.join())
 }
 
 /**

@@ -86,7 +86,9 @@ export function buildPassRules(
   const isOwnProbe = [...isFromLoopback, isTcp, ...hasField(4, 4, interfaceIndex)]
   const isVisitor = [...ttl(">", firstTtl - 2 * maxHops), loadTtl, nft.testBits("none", byte(1))]
   const sendTo = (map: string, key: nft.Rule, counts: nft.Rule = []) => [
-    ...[...key, nft.lookUp(map), ...counts],
+    ...key,
+    nft.lookUp(map),
+    ...counts,
     ...(sender === "dup" ? [nft.duplicate, drop] : [...key, nft.dispatch(getTwin(map))]),
   ]
   const hasServicePort = [load(fields.destination, fields.port), nft.isIn("ports")]

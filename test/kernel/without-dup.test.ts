@@ -11,7 +11,7 @@ import { shell } from "./wiring.ts"
 
 const modules = ["nft_dup_ipv4", "nft_dup_ipv6"]
 const autoloader = "/proc/sys/kernel/modprobe"
-const modprobe = (...args) => runProgram("modprobe", [...args, ...modules], { timeoutMs: 60_000 })
+const modprobe = (...args: string[]) => runProgram("modprobe", [...args, ...modules], { timeoutMs: 60_000 })
 
 test("without nft_dup, connections survive a move in both families", async (t) => {
   // The kernel is the guest's. The script loads all other modules as usual.

@@ -1,7 +1,7 @@
 import { quoteMessage, shell } from "../../../common/plain-text.ts"
 import type { ParsedSilentNodeReport } from "../../../config/cluster-api.ts"
 import type { ParsedNode } from "../../../config/objects.ts"
-import { describeIneligible, findIneligibleReason } from "../../../decisions/announcement/node-eligibility.ts"
+import { describeUnfit, findIneligibleReason } from "../../../decisions/announcement/fitness.ts"
 import type { Advice } from "../../../diagnosis/advice.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../../diagnosis/input.ts"
@@ -122,7 +122,7 @@ function listNodeFaults(
 
     const ineligible = findIneligibleReason({ nodes, nodeName: "", ignoreExcludeLoadBalancer: true }, node)
     if (ineligible === "network-unavailable" || ineligible === "out-of-service")
-      return { kind: "node-down", text: `nothing is announced because ${describeIneligible(ineligible)}` }
+      return { kind: "node-down", text: `nothing is announced because ${describeUnfit(ineligible)}` }
 
     const own = podsByNode.get(node) ?? []
     const crashing = own.find(({ isCrashing }) => isCrashing)

@@ -1,6 +1,6 @@
 import { asStringArray } from "../../../common/json.ts"
 import type { BgpMode } from "../../../config/modes.ts"
-import { defaultLastResortTaints, parseTaintKeys } from "../../../decisions/announcement/last-resort.ts"
+import { defaultLastResortTaints, parseTaintKeys } from "../../../decisions/announcement/fitness.ts"
 import { hasEnded, readPodFlag } from "../connect/pods.ts"
 import { type ApiObject, type Container, listContainers } from "../../../kubernetes/objects.ts"
 

@@ -2,7 +2,7 @@ import { matchParts, type ServicePart } from "../../../decisions/announcement/pa
 import { isDeepStrictEqual } from "node:util"
 import { memoize } from "../../../common/collections.ts"
 import { describeBgpReason } from "../../../decisions/announcement/bgp.ts"
-import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
+import { describeUnfit } from "../../../decisions/announcement/fitness.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { ServiceAnnouncers } from "../../../diagnosis/input.ts"
@@ -177,7 +177,7 @@ function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
 function describeBriefly(reason: Layer2Reason): string {
   if (reason.rule !== "election") return describeLayer2Reason(reason)
   const nodes = reason.candidates.map(({ node, lastResort }) =>
-    lastResort === undefined ? node : `${node} (last resort because ${describeLastResort(lastResort)})`,
+    lastResort === undefined ? node : `${node} (last resort because ${describeUnfit(lastResort)})`,
   )
   return `candidates for ${reason.ip} in election order: ${nodes.join(", ")}`
 }

@@ -5,8 +5,7 @@ import { selectorsAllow } from "../../../config/selector.ts"
 import type { ConfigSnapshot } from "../../../config/snapshot.ts"
 import type { ClusterView } from "../../../decisions/announcement/cluster-view.ts"
 import { dependsOnPeers } from "../../../decisions/announcement/conflicts.ts"
-import { findLastResort } from "../../../decisions/announcement/last-resort.ts"
-import { findIneligibleReason } from "../../../decisions/announcement/node-eligibility.ts"
+import { findIneligibleReason, judgeNode } from "../../../decisions/announcement/fitness.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import type { LiveSpeakerState } from "./live-state.ts"
 
@@ -63,7 +62,7 @@ export const getRoster = memoize((active: SpeakerSettings) =>
       const peers =
         live?.getPeers(node) ??
         snapshot.peers.filter(({ nodeSelectors }) => selectorsAllow(nodeSelectors, labels)).map(({ name }) => name)
-      return { node, view, peers, classId: classify(view), isLastResort: findLastResort(view, node) !== undefined }
+      return { node, view, peers, classId: classify(view), isLastResort: judgeNode(view, node).length > 0 }
     })
   }),
 )
@@ -89,7 +88,7 @@ function createClassifier(): (view: ClusterView) => number {
       id,
       scopes.map((nodes) => Number(nodes.has(nodeName))).join(""),
       findIneligibleReason(view, nodeName),
-      findLastResort(view, nodeName),
+      judgeNode(view, nodeName),
       namesPeers && snapshot.peers.map(({ name }) => name),
     ])
     if (!classes.has(key)) classes.set(key, classes.size)

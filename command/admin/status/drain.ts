@@ -1,5 +1,5 @@
 import type { DrainedService, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
-import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
+import { describeUnfit } from "../../../decisions/announcement/fitness.ts"
 import { formatTable } from "../table.ts"
 
 /** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
@@ -34,7 +34,7 @@ function describeConnections(status: DrainStatus): readonly string[] {
 
 function describeNode({ node, ineligibleReason, done }: DrainStatus): string {
   if (ineligibleReason === undefined) return `${node} is not drained and may announce Services`
-  const reason = describeIneligible(ineligibleReason)
+  const reason = describeUnfit(ineligibleReason)
   return done ? `${node} announces nothing: ${reason}` : `${node} is moving its Services to other nodes: ${reason}`
 }
 

@@ -2,8 +2,7 @@ import { formatPartKey, type PartKey, toServiceKey } from "../../../decisions/an
 import type { HeartbeatStatus } from "../../../cluster/liveness/segment.ts"
 import type { ElectionPoliciesStatus, SpeakerStatus, WitnessStatus } from "../../../actors/announcer/messages.ts"
 import { describePatience } from "../../../decisions/draining/patience.ts"
-import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
-import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
+import { describeUnfit } from "../../../decisions/announcement/fitness.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
 import { listCandidates } from "../../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable, toKeyValueTableRows } from "../table.ts"
@@ -89,9 +88,8 @@ function describeConfiguration({ loaded, partial, stale, omissions }: SpeakerSta
 export function describeSpeaker(status: SpeakerStatus): string {
   const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
   const rows: (readonly string[])[] = [["API server", describeConnection(synced, connection)]]
-  if (status.ineligibleReason !== undefined)
-    rows.push(["announces", `no: ${describeIneligible(status.ineligibleReason)}`])
-  if (status.lastResort !== undefined) rows.push(["last resort", describeLastResort(status.lastResort)])
+  if (status.ineligibleReason !== undefined) rows.push(["announces", `no: ${describeUnfit(status.ineligibleReason)}`])
+  if (status.lastResort !== undefined) rows.push(["last resort", describeUnfit(status.lastResort)])
   rows.push(["configuration", [describeConfiguration(configuration), ...configuration.errors].join("; ")])
 
   rows.push(["gossip", describeGossip(gossip)], ...listLivenessRows(liveness))

@@ -1,8 +1,7 @@
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { describePatience, patientDetectionMs } from "../../../decisions/draining/patience.ts"
 import { formatList } from "../../../diagnosis/text.ts"
-import { describeLastResort } from "../../../decisions/announcement/last-resort-reason.ts"
-import { describeIneligible } from "../../../decisions/announcement/node-eligibility.ts"
+import { describeUnfit } from "../../../decisions/announcement/fitness.ts"
 import { formatTable } from "../table.ts"
 import { listHoldNotes } from "./bgp.ts"
 import { listDrainingNotes, summarizeDraining } from "./draining.ts"
@@ -29,8 +28,8 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
   })
 
   const notes = statuses.flatMap(({ node, ineligibleReason, lastResort }) => {
-    if (ineligibleReason !== undefined) return `${node} announces nothing: ${describeIneligible(ineligibleReason)}`
-    return lastResort === undefined ? [] : `${node} is the last resort: ${describeLastResort(lastResort)}`
+    if (ineligibleReason !== undefined) return `${node} announces nothing: ${describeUnfit(ineligibleReason)}`
+    return lastResort === undefined ? [] : `${node} is the last resort: ${describeUnfit(lastResort)}`
   })
 
   const titles = ["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"]

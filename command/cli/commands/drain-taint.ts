@@ -1,4 +1,4 @@
-import { drainTaint } from "../../../decisions/announcement/node-eligibility.ts"
+import { drainTaint } from "../../../decisions/announcement/fitness.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import { asObjectArray } from "../../../common/json.ts"
 import { UserError } from "../../../common/user-error.ts"

@@ -3,7 +3,7 @@ import { splitAddresses } from "../../../config/additional-ips.ts"
 import { joinParts } from "./parts.ts"
 import { addressConditionType } from "../../../decisions/allocation/condition.ts"
 import { legacyAnnotationPrefix, poolAnnotation } from "../../../decisions/allocation/request.ts"
-import { describeIneligible, findIneligibleReason } from "../../../decisions/announcement/node-eligibility.ts"
+import { describeUnfit, findIneligibleReason } from "../../../decisions/announcement/fitness.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { collectClocks } from "../../admin/health/clocks.ts"
 import type { ClusterState } from "../../admin/health/cluster-state.ts"
@@ -313,7 +313,7 @@ function buildNodeModels(
         name,
         addresses: internalIPs,
         speaker: getSpeakerState(name),
-        problem: ineligibleReason && describeIneligible(ineligibleReason),
+        problem: ineligibleReason && describeUnfit(ineligibleReason),
         segment: findSegment(internalIPs, subnets.get(name) ?? []),
       })
     })

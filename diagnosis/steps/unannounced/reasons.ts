@@ -1,5 +1,5 @@
 import type { BgpReason } from "../../../decisions/announcement/bgp.ts"
-import type { LastResortReason } from "../../../decisions/announcement/last-resort-reason.ts"
+import type { LastResortReason } from "../../../decisions/announcement/fitness.ts"
 import type { Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
+import { excludeLabel } from "../../../decisions/announcement/fitness.ts"
 import { buildLayerTar } from "../../../deploy/image/layer.ts"
 import { writeArchive } from "../../../deploy/image/oci.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"

@@ -8,7 +8,7 @@ import { listAllFields } from "../../../deploy/resources-page.ts"
 import type { NameList } from "../../../deploy/stable-names.ts"
 import { buildValuesSchema } from "../../../deploy/values-schema.ts"
 import { legacyAnnotationPrefix, poolAnnotation } from "../../../decisions/allocation/request.ts"
-import { drainTaint } from "../../../decisions/announcement/node-eligibility.ts"
+import { drainTaint } from "../../../decisions/announcement/fitness.ts"
 
 interface ValueSchema {
   readonly type?: string | readonly string[]

@@ -1,6 +1,6 @@
 import type { PacketSocket, PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
 import { rankCandidates } from "../../../decisions/announcement/election.ts"
-import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
+import { excludeLabel } from "../../../decisions/announcement/fitness.ts"
 import { distributeAddresses } from "../../../decisions/announcement/spread.ts"
 import { isLiveMember } from "../../../actors/announcer/members.ts"
 import { portProbeTimeoutMs } from "../../../actors/layer2/liveness.ts"

@@ -6,9 +6,8 @@ import { getObjectAt } from "../../../../common/json.ts"
 import { type AnyShape, describable, mapOf, oneOf, type Shape, union } from "../../../../common/shape.ts"
 import { describeBgpReason } from "../../../../decisions/announcement/bgp.ts"
 import { describePatience } from "../../../../decisions/draining/patience.ts"
-import { describeLastResort } from "../../../../decisions/announcement/last-resort-reason.ts"
+import { describeUnfit } from "../../../../decisions/announcement/fitness.ts"
 import { describeLayer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
-import { describeIneligible } from "../../../../decisions/announcement/node-eligibility.ts"
 import type { AdvertisedRoute } from "../../../../decisions/announcement/route.ts"
 import { describeServiceReason } from "../../../../decisions/announcement/service.ts"
 import { describeNatProblem } from "../../../../decisions/nat/status.ts"
@@ -119,8 +118,8 @@ export const speakerStatus = {
   node: "string",
   "nowMs?": "number",
   synced: "boolean",
-  "ineligibleReason?": describable(describeIneligible),
-  "lastResort?": describable(describeLastResort),
+  "ineligibleReason?": describable(describeUnfit),
+  "lastResort?": describable(describeUnfit),
   "kubeProxyUp?": "boolean",
   notForwarding: [{ interface: "string", family: oneOf("ipv4", "ipv6"), services: names }],
   conflicts: [{ ip: "string", mac: "string", agoMs: "number", services: names }],
@@ -180,7 +179,7 @@ const connectionCount = union((value) => (value === "unknown" ? "string" : "numb
 export const drainStatus = {
   node: "string",
   command: "boolean",
-  "ineligibleReason?": describable(describeIneligible),
+  "ineligibleReason?": describable(describeUnfit),
   services: [
     {
       service: "string",

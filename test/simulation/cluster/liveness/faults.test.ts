@@ -1,6 +1,6 @@
 // Whole speakers, of which one looks healthy but cannot serve an address.
 import test from "ava"
-import { faultCheckMs } from "../../../../actors/announcer/own-faults.ts"
+import { faultCheckMs } from "../../../../actors/node-health/faults.ts"
 import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
 import type { NetworkInterface } from "../../../../common/host-network.ts"
 import { ok } from "../../../../common/result.ts"
@@ -102,7 +102,7 @@ async function startUnasked(isDropped: (host: string, isFromNode: boolean, addre
   const environmentOf = (host: string, environment: Environment): Environment => {
     const open: Environment["packets"]["open"] = (at, on) => {
       const frame = (bytes: Uint8Array) => {
-        const isFromNode = bytes[28] === 10 && bytes[31] <= 3
+        const isFromNode = bytes[28] === 10 && (bytes[31] ?? 0) <= 3
         if (isOn && bytes[21] === 1 && isDropped(host, isFromNode, ip(bytes.subarray(38, 42).join(".")))) return
         on.frame(bytes)
       }
@@ -118,7 +118,7 @@ async function startUnasked(isDropped: (host: string, isFromNode: boolean, addre
   return it
 }
 
-for (const [which, isDropped] of Object.entries({
+for (const [which, isDropped] of Object.entries<Parameters<typeof startUnasked>[0]>({
   "all requests of the nodes": (_, isFromNode) => isFromNode,
   "the nodes' requests for it": (_, isFromNode, address) => isFromNode && address === web,
 }))

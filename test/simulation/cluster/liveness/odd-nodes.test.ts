@@ -62,6 +62,39 @@ for (const address of [web, web6]) {
     t.deepEqual(checkStatuses(await listStatuses(it)), [])
   })
 
+  test(`${address} leaves a node without kube-proxy once a Pod is replaced, and stays away after a restart`, async (t) => {
+    const running = new Set(hosts)
+    const it: Cluster = cluster(1, {
+      ...base,
+      environmentOf: (host, environment) => withKubeProxy(environment, it.addressOf(host), () => running.has(host)),
+      speakerOf: () => ({ healthChecks: { hasJustBooted: () => false } }),
+    })
+    const runPod = (pod: string) =>
+      it.api.putEndpoints({
+        key: "default/web-0",
+        endpoints: [{ addresses: [ip(pod)], nodeName: second, ready: true }],
+      })
+    runPod("10.244.0.1")
+    await it.settled()
+    await it.sim.runFor(6_000)
+    running.delete(first)
+    await it.sim.runFor(100_000)
+    runPod("10.244.0.1")
+    await it.sim.runFor(20_000)
+    t.deepEqual(await listLeaders(it), [first], "the old rules still work")
+
+    runPod("10.244.0.2")
+    await it.sim.runFor(2_000)
+    t.deepEqual(await listLeaders(it), [second])
+    await it.sim.settle(it.killActor(first, "/speaker/announcer"), { withinMs: 2_000 })
+    await it.sim.runFor(30_000)
+    t.deepEqual(await listLeaders(it), [second])
+
+    running.add(first)
+    await it.sim.runFor(20_000)
+    t.deepEqual(await listLeaders(it), [first])
+  })
+
   test(`the handover of ${address} does not time out on a tunnel that no announcement crosses`, async (t) => {
     const secondInterface = (host: number) => ({
       name: "overlay",

@@ -1,6 +1,6 @@
 import test from "ava"
 import { type CachedService, createAnnouncerCache } from "../../../../actors/announcer/cache.ts"
-import { findForwardingFaults } from "../../../../actors/announcer/forwarding.ts"
+import { findForwardingFaults } from "../../../../actors/node-health/forwarding.ts"
 import type { EndpointSliceEntry, ParsedService } from "../../../../config/objects.ts"
 import { ip, node, service } from "../../../support/announcer/objects.ts"
 

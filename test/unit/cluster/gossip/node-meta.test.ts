@@ -1,12 +1,12 @@
 // Node meta must round-trip and fit 512 bytes for any input.
 import test from "ava"
 import * as fc from "fast-check"
-import { decodeNodeMeta, encodeNodeMeta, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
+import { decodeNodeMeta, encodeNodeMeta, hashName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { isNightly } from "../../../support/requires.ts"
 
 const mac = "02:00:00:00:00:0a"
-const eth0 = hashInterfaceName("eth0")
+const eth0 = hashName("eth0")
 const subnet = (prefix: string, name = eth0) => ({ interface: name, prefix })
 
 const examples: readonly (readonly [string, NodeMeta])[] = [

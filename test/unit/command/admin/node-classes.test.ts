@@ -10,7 +10,7 @@ import {
 import { planChanges } from "../../../../command/admin/planning/plan.ts"
 import type { JsonObject } from "../../../../common/json.ts"
 import { compileUsable } from "../../../../config/compile.ts"
-import { drainTaint, excludeLabel } from "../../../../decisions/announcement/node-eligibility.ts"
+import { drainTaint, excludeLabel } from "../../../../decisions/announcement/fitness.ts"
 import { decideService } from "../../../../decisions/announcement/service.ts"
 import { buildSharedAddress } from "../../../../decisions/announcement/shared-address.ts"
 import {

@@ -1,17 +1,17 @@
 import test from "ava"
-import { type DownLinks, hashInterfaceName } from "../../../../cluster/node-meta.ts"
+import { type DownLinks, hashName } from "../../../../cluster/node-meta.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { selectDownLinks } from "../../../../decisions/announcement/down-links.ts"
 import { decideLayer2, findLayer2Leader } from "../../../../decisions/announcement/layer2.ts"
 import { endpoints, ip, l2, service, view } from "../../../support/announcer/objects.ts"
 
-const subnet = (prefix: string, name = "eth1") => ({ interface: hashInterfaceName(name), prefix })
+const subnet = (prefix: string, name = "eth1") => ({ interface: hashName(name), prefix })
 const lost = (...prefixes: readonly string[]): DownLinks => ({
   interfaces: [],
   subnets: prefixes.map((prefix) => subnet(prefix)),
 })
-const eth1Down: DownLinks = { interfaces: [hashInterfaceName("eth1")], subnets: [] }
+const eth1Down: DownLinks = { interfaces: [hashName("eth1")], subnets: [] }
 const [v4, v6] = ["192.0.2.0/24", "2001:db8::/64"]
 
 /** By the hash: charlie, bravo, alpha. */
@@ -56,7 +56,7 @@ test("only links that can matter to an address use up the room in gossip", (t) =
   const cluster = view({ interfaces: new Set(["eth1"]) })
   const [wider, narrower, pods] = [subnet("192.0.0.0/16"), subnet("192.0.2.128/25"), subnet("10.244.0.0/24")]
   t.deepEqual(selectDownLinks({ interfaces: ["eth1", "veth7"], subnets: [wider, narrower, pods] }, cluster), {
-    interfaces: [hashInterfaceName("eth1")],
+    interfaces: [hashName("eth1")],
     subnets: [wider, narrower],
   })
   t.is(selectDownLinks({ interfaces: ["veth7"], subnets: [pods] }, cluster), undefined)

@@ -1,12 +1,12 @@
 // Which nodes take part in a layer 2 election, and on which interfaces the leader answers.
 import test from "ava"
-import { hashInterfaceName } from "../../../../cluster/node-meta.ts"
+import { hashName } from "../../../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../../../config/objects.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { describeLayer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideLayer2, findLayer2Leader, isOnlyDrained } from "../../../../decisions/announcement/layer2.ts"
-import { hasDrainingTaint } from "../../../../decisions/announcement/node-eligibility.ts"
+import { hasDrainingTaint } from "../../../../decisions/announcement/fitness.ts"
 import { buildElectionMeta } from "../../../../decisions/announcement/policies.ts"
 import { emptySpreadAssignment } from "../../../../decisions/announcement/spread.ts"
 import { endpoints, ip, l2, node, service, view } from "../../../support/announcer/objects.ts"
@@ -75,13 +75,13 @@ test("a drain is blamed for an unanswered address only if the node would otherwi
 })
 
 test("an interface that only other nodes use does not keep an address on a node that lacks its own", (t) => {
-  const missingInterfaces = new Map([["charlie", [hashInterfaceName("eth1")]]])
+  const missingInterfaces = new Map([["charlie", [hashName("eth1")]]])
   const others = l2({ name: "others", nodes: new Set(["alpha", "bravo"]), interfaces: ["eth0"] })
   t.is(elect({ missingInterfaces }, l2({ interfaces: ["eth1"] }), others), "bravo")
 })
 
 test("under subnet-aware, the leader answers only on the interface that is in the subnet", (t) => {
-  const list = [{ interface: hashInterfaceName("eth1"), prefix: "192.0.2.0/24" }]
+  const list = [{ interface: hashName("eth1"), prefix: "192.0.2.0/24" }]
   const metas = new Map([["charlie", { version: 1, macs: [], subnets: { complete: true, list } }]])
   const on = (name: string) => l2({ name, interfaces: [name], election: ["subnet-aware"] })
   t.regex(

@@ -1,5 +1,5 @@
 import test from "ava"
-import { hashInterfaceName, type NodeFault } from "../../../../cluster/node-meta.ts"
+import { hashName, type NodeFault } from "../../../../cluster/node-meta.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { type FaultReport, getPoolScope, selectFaults, wholeNode } from "../../../../decisions/announcement/faults.ts"
@@ -72,7 +72,7 @@ test("only the nodes whose replies were dropped count as tried", (t) => {
   const { snapshot } = view()
   const address = ip("192.0.2.10")
   const unanswered = listUnanswered(new Map([[address, "a"]]), snapshot) ?? []
-  t.like(unanswered, [{ node: hashInterfaceName("a") }])
+  t.like(unanswered, [{ node: hashName("a") }])
   const countGiven = (fault: NodeFault) => {
     const faulty = ["b", "c"].map((name) => ({ name, faults: [fault], unanswered }))
     return judgeUnanswered("a", [...faulty, { name: "d" }], ["b", "c"], [address], snapshot).size

@@ -1,11 +1,11 @@
 import test from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbors.ts"
-import { hashInterfaceName } from "../../../../cluster/node-meta.ts"
+import { hashName } from "../../../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../../../config/objects.ts"
 import { decideBgp } from "../../../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { decideLayer2, findLayer2Leader } from "../../../../decisions/announcement/layer2.ts"
-import { findLastResort } from "../../../../decisions/announcement/last-resort.ts"
+import { judgeNode } from "../../../../decisions/announcement/fitness.ts"
 import { parseNode } from "../../../../kubernetes/client/watch/parse/cluster.ts"
 import { bgp, endpoints, ip, l2, node, pool, service, view } from "../../../support/announcer/objects.ts"
 
@@ -29,7 +29,11 @@ test("a Node's conditions, taints and deletion make it the last resort", (t) => 
     [taint(cordon), "tainted", [cordon]],
   ] as const) {
     const nodes = new Map([["a", parseNode(object)]])
-    t.is(findLastResort({ nodes, ...(lastResortTaints && { lastResortTaints }) }, "a"), reason, JSON.stringify(object))
+    t.is(
+      judgeNode(view({ nodes, ...(lastResortTaints && { lastResortTaints }) }), "a")[0],
+      reason,
+      JSON.stringify(object),
+    )
   }
 })
 
@@ -40,7 +44,7 @@ const mark = (...names: readonly string[]): Partial<ClusterView> => {
   }
 }
 const lacking = (...names: readonly string[]) => ({
-  missingInterfaces: new Map(names.map((name) => [name, [hashInterfaceName("eth1")]])),
+  missingInterfaces: new Map(names.map((name) => [name, [hashName("eth1")]])),
 })
 
 for (const address of [ip("192.0.2.10"), ip("2001:db8::10")]) {

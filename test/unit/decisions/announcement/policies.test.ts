@@ -7,7 +7,7 @@ import { decideService } from "../../../../decisions/announcement/service.ts"
 import { type ElectionMeta, buildElectionMeta } from "../../../../decisions/announcement/policies.ts"
 import { emptySpreadAssignment, type SpreadAssignment } from "../../../../decisions/announcement/spread.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
+import { hashName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../../../config/election-policy.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -28,7 +28,7 @@ const on = (
     spread,
   )
 const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta => ({
-  subnets: { complete: true, list: of.map(([name, prefix]) => ({ interface: hashInterfaceName(name), prefix })) },
+  subnets: { complete: true, list: of.map(([name, prefix]) => ({ interface: hashName(name), prefix })) },
 })
 const spread = (...order: readonly string[]): SpreadAssignment => ({
   orders: new Map([[web, order]]),

@@ -1,7 +1,7 @@
 // In a large cluster, a speaker ranks only a shortlist, and decides again only what a change can affect.
 import { isDeepStrictEqual } from "node:util"
 import test from "ava"
-import { hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
+import { hashName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../../../config/objects.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
@@ -126,7 +126,7 @@ const changes: readonly (readonly [string, Around, Around, Partial<ElectionInput
   [
     "the leader misses the interface",
     advertise({ interfaces: ["eth1"] }),
-    { ...advertise({ interfaces: ["eth1"] }), missingInterfaces: new Map([[first, [hashInterfaceName("eth1")]]]) },
+    { ...advertise({ interfaces: ["eth1"] }), missingInterfaces: new Map([[first, [hashName("eth1")]]]) },
   ],
   ["the only node with a link dies", allLinksDown, { ...allLinksDown, speakers: except(...at(78)) }],
   [

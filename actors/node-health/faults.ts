@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util"
 import { type FaultCause, faultCauses, maxFaults, type NodeFault, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
-import { getPoolScope, wholeNode } from "../../decisions/announcement/faults.ts"
+import { getPoolScope } from "../../decisions/announcement/faults.ts"
+import { rows, settleMs } from "../../decisions/announcement/fitness.ts"
 import { includesInterface } from "../layer2/answers.ts"
 import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
 import { judgeUnanswered, listUnanswered, retryMs } from "../../decisions/announcement/unanswered.ts"
@@ -11,8 +12,9 @@ import type { Environment } from "../../supervision/environment.ts"
 import type { Topic } from "../../supervision/topics.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import { listUnforwardedPools } from "./forwarding.ts"
-import type { Layer2TableState } from "./layer2-table.ts"
-import { type KnownMembers, listOtherSpeakers } from "./members.ts"
+import { listStaleScopes } from "./stale-rules.ts"
+import type { Layer2TableState } from "../announcer/layer2-table.ts"
+import { type KnownMembers, listOtherSpeakers } from "../announcer/members.ts"
 
 /** What this node tells the others about its own faults, and about theirs. */
 export interface OwnFaults {
@@ -40,9 +42,8 @@ export const noFaults: OwnFaults = {
 /** A crash would otherwise draw the addresses back. */
 export const faultsTopic: Topic<Pick<OwnFaults, "faults" | "retries">> = { name: "faults", isDurable: true }
 
+/** It must stay below `settleMs`. */
 export const faultCheckMs = 10_000
-/** By then, each other node has checked itself. A fault that all get together would otherwise chase the addresses around. */
-const newForMs = 1.5 * faultCheckMs
 const maxNeighbors = 8_192
 
 type Inputs = Parameters<typeof listUnforwardedPools>[0] & {
@@ -68,11 +69,14 @@ export function checkFaults(inputs: Inputs, snapshot: ConfigSnapshot, { clock, h
   for (const scope of judgeUnanswered(config.nodeName, others, heard, announced, snapshot))
     if (!retries.has(scope) && retries.size < maxFaults) retries.set(scope, nowMs + retryMs)
 
-  const { isKubeProxyUp, isProxyAnswering } = health ?? {}
+  const { isKubeProxyUp, isProxyAnswering, proxyAnsweredMs } = health ?? {}
   const hasNeverHadProxy =
     isKubeProxyUp === undefined && isProxyAnswering === false && others.some((one) => one.isProxyUp)
   const scopes: Record<FaultCause, readonly number[]> = {
-    "no-kube-proxy": isKubeProxyUp === false || hasNeverHadProxy ? [wholeNode] : [],
+    "no-kube-proxy":
+      isKubeProxyUp === false || hasNeverHadProxy
+        ? listStaleScopes(inputs.cache.records, snapshot, proxyAnsweredMs)
+        : [],
     "not-forwarding": host ? listUnforwardedPools(inputs, host, snapshot) : [],
     "no-link-local": layer2.report ? listPoolsWithoutNdp(config.nodeName, layer2.report, snapshot) : [],
     unanswered: [...retries.keys()],
@@ -82,13 +86,12 @@ export function checkFaults(inputs: Inputs, snapshot: ConfigSnapshot, { clock, h
     .flatMap((cause) => scopes[cause].map((scope) => ({ cause, scope })))
     .slice(0, maxFaults)
     .map((fault): NodeFault => {
-      const key = `${fault.cause} ${fault.scope}`
-      // A new speaker must not draw the addresses back, and some signals take it seconds. Replies can be tested only where the
-      // address is.
-      const isTried = nowMs - startedMs < newForMs || fault.cause === "unanswered"
-      const foundMs = isTried ? Number.NEGATIVE_INFINITY : (own.sinceMs.get(key) ?? nowMs)
+      // A Service that changes later must not wait again.
+      const key = fault.cause === "no-kube-proxy" ? fault.cause : `${fault.cause} ${fault.scope}`
+      // A new speaker must not draw the addresses back, and some signals take it seconds.
+      const foundMs = nowMs - startedMs < settleMs ? Number.NEGATIVE_INFINITY : (own.sinceMs.get(key) ?? nowMs)
       sinceMs.set(key, foundMs)
-      return nowMs - foundMs < newForMs ? { ...fault, isNew: true } : fault
+      return nowMs - foundMs < rows[fault.cause].delayMs ? { ...fault, isNew: true } : fault
     })
   const silent = Object.entries(silentLeaders).flatMap(([text, node]) => {
     const ip = parseIp(text)

@@ -9,10 +9,10 @@ import { coversPeer } from "../../decisions/announcement/route.ts"
 import { type Announcement, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
 import { getIpFamily, type IpFamily, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { NodeHealth } from "../node-health/messages.ts"
+import type { NodeHealth } from "./messages.ts"
 import type { PeersStatus } from "../peers/messages.ts"
-import { type AnnouncerCache, collectAnnouncements } from "./cache.ts"
-import type { ForwardingFault } from "./messages.ts"
+import { type AnnouncerCache, collectAnnouncements } from "../announcer/cache.ts"
+import type { ForwardingFault } from "../announcer/messages.ts"
 
 const maxServices = 200
 
