@@ -1,9 +1,10 @@
 import type { Ip } from "../../protocols/ip.ts"
-import { lossyPath } from "./settings.ts"
+import { firstPatienceMs } from "./lossy-path.ts"
 import type { SegmentContext, SegmentEnvironment } from "./state.ts"
 
 const intervalMs = 1000
 const retryMs = 250
+const droppedForMs = 600_000
 /** The unanswered requests after which a holder is dropped. They outlast the gaps of a burst. Once it has replied, it gets the detection time in addition. */
 const maxMisses = 5
 
@@ -56,9 +57,9 @@ export class Holders {
       return false
     }
     const nowMs = this.#host.nowMs()
-    for (const [each, atMs] of this.#droppedMs) if (nowMs - atMs > lossyPath.forMs) this.#droppedMs.delete(each)
+    for (const [each, atMs] of this.#droppedMs) if (nowMs - atMs > droppedForMs) this.#droppedMs.delete(each)
     // A path that loses most replies would otherwise move the clients every few seconds.
-    const tries = this.#droppedMs.has(name) ? lossyPath.detectionMs / retryMs : maxMisses
+    const tries = this.#droppedMs.has(name) ? firstPatienceMs / retryMs : maxMisses
     this.#byName.set(name, { ip, mac, tries, triesLeft: tries, dueMs: nowMs, hasReplied: false })
     return true
   }

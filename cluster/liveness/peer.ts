@@ -1,4 +1,5 @@
 import type { Ip } from "../../protocols/ip.ts"
+import { LossyPath } from "./lossy-path.ts"
 import { minAckTimeoutMs } from "./settings.ts"
 import { Suspicion } from "./suspicion.ts"
 
@@ -45,8 +46,7 @@ export class MonitoredPeer {
   address: Ip | undefined
   /** Its own `--detection-time`. */
   detectionMs: number | undefined
-  /** When its last heartbeat of any kind arrived. */
-  seenMs = -Infinity
+  readonly path = new LossyPath()
   helloMs = -Infinity
   pingedMs = -Infinity
   /** The send time of the newest ping that it has acknowledged. */
@@ -60,8 +60,6 @@ export class MonitoredPeer {
   /** Its last ack said that this node was replaced. */
   reportsReplaced = false
   hasBeenSilent = false
-  /** When it was last found dead although its own heartbeats still arrived. */
-  unheardMs = -Infinity
   #phase: PeerPhase = { kind: "unseen" }
   readonly #roundTripsMs: number[] = []
 

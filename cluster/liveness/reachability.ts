@@ -1,6 +1,7 @@
 import { setLruEntry } from "../../common/collections.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
+import { isActive } from "./address-state.ts"
 import { mayHaveClients } from "./claims.ts"
 import type { AddressOwnership } from "./ownership.ts"
 import { monitorsPerNode } from "./settings.ts"
@@ -100,6 +101,8 @@ export class ReachabilityChecker {
     setLruEntry(this.#subjects, from, subject, monitorsPerNode)
     subject.sampledMs = nowMs
     if (missed !== undefined) this.#excuse(subject, missed)
+    // Two nodes that get no ARP or NDP from each other have no other sign that both answer.
+    if (isActive(this.#ownership.table.get(sample))) this.#ownership.query(from, sample)
 
     const { unanswered } = subject
     const [oldest = sample] = unanswered.keys()

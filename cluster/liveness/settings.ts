@@ -17,8 +17,6 @@ export const heartbeatBurstFrames = 12
 export const minAckTimeoutMs = 15
 /** A timer that is later than this shows that the process was paused. */
 export const maxTimerLagMs = 100
-/** After a verdict on a speaker that still sent, the next one takes as long as gossip's. */
-export const lossyPath = { forMs: 600_000, detectionMs: 6000 }
 /** The time in which the speakers of a segment find each other. */
 export const discoveryMs = 600
 /** The interval between the announcements of a burst, as in MetalLB. */

@@ -1,0 +1,30 @@
+// Two whole speakers, and a path from one to the other that loses most frames.
+import test from "ava"
+import { seed } from "../../../support/seed.ts"
+import { Fleet } from "../../../support/simulated/fleet.ts"
+
+/** Returns how often four addresses move in three minutes. The speakers of `plainHosts` have only gossip. */
+async function countMoves(run: number, plainHosts: readonly string[]): Promise<number> {
+  const addresses = [10, 11, 12, 13].map((last) => `192.0.2.${last}`)
+  const fleet = new Fleet({ seed: seed + run, hosts: 2, addresses, loss: 0, plainHosts, isOnLink: true, faults: [] })
+  const cache = new Map<string, string>()
+  let moves = 0
+  fleet.onAnnouncement = (host, ip) => {
+    if (cache.get(ip) !== host) moves++
+    cache.set(ip, host)
+  }
+  await fleet.run(15_000)
+  moves = 0
+  await fleet.inject({ kind: "bad-cable", from: "bravo", to: "alpha", share: 0.93 })
+  await fleet.run(180_000)
+  return moves
+}
+
+test("with a loss of 93 %, the addresses move less often than with gossip alone", async (t) => {
+  let [own, plain] = [0, 0]
+  for (let run = 0; run < 3; run++) {
+    own += await countMoves(run, [])
+    plain += await countMoves(run, ["alpha", "bravo"])
+  }
+  t.true(own < plain, `${own} moves, and ${plain} with gossip alone`)
+})
