@@ -62,6 +62,8 @@ const nightlyFiles = [
   "test/e2e/operator/initial-pool.test.ts",
   "test/e2e/cluster/from-metallb.test.ts",
   "test/e2e/cluster/guides.test.ts",
+  // The gate simulates an ipvlan that gets no ack at all.
+  "test/e2e/lab/ipvlan.test.ts",
   // These interrupt the lab and the development cluster.
   "test/e2e/lab/refusals.test.ts",
   "test/e2e/cluster/command.test.ts",

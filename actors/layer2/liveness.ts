@@ -353,12 +353,12 @@ class LivenessState implements SegmentEnvironment {
   #onHeartbeat(frame: Uint8Array): void {
     const { keys } = this.#config.resources
     const decoded = decodeHeartbeats(frame, keys)
-    if (decoded.ok) for (const message of decoded.value) this.#onMessage(message)
+    if (decoded.ok) for (const message of decoded.value) this.#onMessage(message, frame[0] === 0xff)
     else if (decoded.error !== "other-protocol" && keys.length > 0) this.countDrop(`${decoded.error}-heartbeat`)
   }
 
-  #onMessage(message: Heartbeat): void {
-    this.#segment.onHeartbeat(message)
+  #onMessage(message: Heartbeat, isBroadcast: boolean): void {
+    this.#segment.onHeartbeat(message, isBroadcast)
     // The segment does not know that the first burst was held back, and counts on it to fetch these clients.
     for (const ip of listReturnedAddresses(message, this.#current?.desired.self))
       if (this.#config.held.has(ip)) this.announce(ip, "burst")

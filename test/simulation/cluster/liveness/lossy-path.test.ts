@@ -16,7 +16,7 @@ async function countMoves(run: number, plainHosts: readonly string[]): Promise<n
   await fleet.run(15_000)
   moves = 0
   await fleet.inject({ kind: "bad-cable", from: "bravo", to: "alpha", share: 0.93 })
-  await fleet.run(180_000)
+  for (let step = 0; step < 360; step++) await fleet.run(500)
   return moves
 }
 
