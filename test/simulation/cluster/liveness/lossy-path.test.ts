@@ -22,7 +22,7 @@ async function countMoves(run: number, plainHosts: readonly string[]): Promise<n
 
 test("with a loss of 93 %, the addresses move less often than with gossip alone", async (t) => {
   let [own, plain] = [0, 0]
-  for (let run = 0; run < 3; run++) {
+  for (let run = 0; run < 5; run++) {
     own += await countMoves(run, [])
     plain += await countMoves(run, ["alpha", "bravo"])
   }
