@@ -84,7 +84,7 @@ const addressRange: Schema = {
 }
 
 const subjects: Schema = {
-  ...nullable("array"),
+  ...collection("array"),
   items: {
     type: "object",
     properties: { kind: { enum: ["User", "Group", "ServiceAccount"] } },
@@ -95,7 +95,8 @@ const subjects: Schema = {
 /** Extra JSON Schema constraints for chart values, keyed by the last one or two segments of the value's path. */
 const constraints: Readonly<Record<string, Schema>> = {
   initialAddresses: {
-    type: ["array", "string", "null"],
+    type: ["array", "string", "object", "null"],
+    maxProperties: 0,
     items: addressRange,
     pattern: "^dhcp$",
     expected: "dhcp or a list, as in --set 'initialAddresses={192.0.2.240-192.0.2.250}'",
@@ -193,7 +194,7 @@ function buildObjectSchema(
     })
   }
   const all = { ...properties, ...metallbOnlyKeys[path.join(".")], ...extraProperties }
-  return { ...nullable("object"), properties: all }
+  return { ...collection("object"), properties: all }
 }
 
 function inferSchema(value: unknown, path: readonly string[]): Schema {

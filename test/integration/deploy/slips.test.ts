@@ -93,22 +93,29 @@ test("topologySpreadConstraints is a list as in a Pod, and empty lists stand for
     (await render({ values })).find(({ kind }) => kind === "Deployment"),
     { spec: { template: { spec: { topologySpreadConstraints: list } } } },
   )
-  const empty = { controller: { command: [], topologySpreadConstraints: [] }, speaker: { command: [] } }
+  const empty = {
+    controller: { command: [], topologySpreadConstraints: [] },
+    speaker: { command: [] },
+    initialAddresses: {},
+    rbac: { viewers: {} },
+  }
   t.deepEqual(await template({ values: empty }), await template())
   t.deepEqual([...listBlockers(values), ...listBlockers(empty)], [])
 })
 
 /** Returns values in which each section at this depth is empty. */
-const emptySections = (known: JsonObject, depth: number): JsonObject =>
+const emptySections = (known: JsonObject, depth: number, empty: null | []): JsonObject =>
   Object.fromEntries(
     Object.entries(known).flatMap(([key, inner]) =>
-      isObject(inner) ? [[key, depth === 0 ? null : emptySections(inner, depth - 1)]] : [],
+      isObject(inner) ? [[key, depth === 0 ? empty : emptySections(inner, depth - 1, empty)]] : [],
     ),
   )
 
 for (const depth of [0, 1, 2])
-  test(`sections whose lines are all commented out have their defaults, at depth ${depth}`, async (t) => {
-    const values = emptySections(knownKeys, depth)
-    t.deepEqual(await template({ values }), await template())
-    t.deepEqual(listBlockers(values), [])
+  test(`sections whose lines are all commented out, or that are empty lists, have their defaults, at depth ${depth}`, async (t) => {
+    const expected = await template()
+    for (const values of [emptySections(knownKeys, depth, null), emptySections(knownKeys, depth, [])]) {
+      t.deepEqual(await template({ values }), expected)
+      t.deepEqual(listBlockers(values), [])
+    }
   })
