@@ -12,6 +12,7 @@ import {
   getFamilyName,
   pluralize,
   deduplicate,
+  describeUnreachable,
   inflect,
 } from "./text.ts"
 
@@ -28,7 +29,17 @@ export const describeEffect = (
 ) =>
   describePartialEffect(input, plan, checks, cause) ??
   describeFamilies(input, checks, cause) ??
-  describeDeadPorts(input, checks, cause)
+  describeDeadPorts(input, checks, cause) ??
+  describeTotalLoss(input, checks, cause)
+
+/** A Pod that accepts its own node may still serve no client, as under a NetworkPolicy. The client's connections decide. */
+function describeTotalLoss(input: DiagnosisInput, checks: readonly StepCheck[], { address, step }: StepCheck) {
+  if (address === undefined || step !== "endpoints") return undefined
+  const tests = checks.filter((check) => check.address === address)
+  const own = tests.filter((check) => check.step === "client")
+  const hasFailed = own.length > 0 && own.every(({ result, finding }) => result === "failed" && !finding?.isPartial)
+  return hasFailed && !tests.some(isAnswer) ? describeUnreachable(input.service.key, [address]) : undefined
+}
 
 function describeDeadPorts(input: DiagnosisInput, checks: readonly StepCheck[], cause: StepCheck) {
   const { address } = cause

@@ -188,7 +188,7 @@ const nodeDown: Advice = {
   run: "troupe status; kubectl get nodes",
 }
 
-const suspectPolicy = ({ service }: DiagnosisInput): Advice => ({
+export const suspectPolicy = ({ service }: DiagnosisInput): Advice => ({
   text: "A NetworkPolicy blocks the traffic",
   run: shell`kubectl -n ${service.namespace} get networkpolicies`,
 })

@@ -33,6 +33,7 @@ import { explainSomeFailures } from "./client-causes.ts"
 import { listRivalMacs } from "./conflicts.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
 import { collectRouterProbes } from "./routes.ts"
+import { suspectPolicy } from "./endpoints.ts"
 
 type Probe = PortProbeResult & { readonly from: string }
 
@@ -339,7 +340,9 @@ function guessCause(input: DiagnosisInput, path: Path, probe: Probe): CauseExpla
       ],
     }
 
-  if (isRejected(probe)) return { ...uncertain, cause: "node-refuses-traffic", candidates: [firewall, proxy] }
+  // The NetworkPolicies of k3s reject, where most others drop.
+  if (isRejected(probe))
+    return { ...uncertain, cause: "node-refuses-traffic", candidates: [firewall, proxy, suspectPolicy(input)] }
 
   const isIpv6 = address.includes(":")
   const network = {

@@ -1023,6 +1023,14 @@ test("a node that reports that it does not forward explains why others do not re
   t.is(judge(two).cause, "endpoints-unreachable-from-node")
 })
 
+test("a NetworkPolicy that rejects is a candidate, and a Service that serves no client is not merely unreliable", (t) => {
+  const pods = nodes.map((node) => (node === leader ? accepted : silent))
+  for (const network of [segment({ ingress: refused }), segment({ ingress: refused, pods, localPods: [] })]) {
+    const text = describeDiagnosis(diagnose(withClient(knownOf(layer2), network, silent, [clientSyn])), 100, false)
+    t.regex(text, /^\S+ does not answer at [^]*A NetworkPolicy blocks the traffic/)
+  }
+})
+
 test("a fault that is reported for the Service stands above guesses about a routed client's network", (t) => {
   const input = {
     ...withClient(knownOf(layer2), segment(), silent, []),
