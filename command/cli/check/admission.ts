@@ -1,23 +1,24 @@
+import { asObjectArray, getObjectAt } from "../../../common/json.ts"
 import { truncateText } from "../../../common/plain-text.ts"
 import { release } from "../../../common/release.ts"
 import speakerPod from "../../../deploy/speaker-pod.json" with { type: "json" }
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
 import { podCollection } from "../../../kubernetes/client/connection/collections.ts"
+import type { ApiFailure } from "../../../kubernetes/client/connection/failure.ts"
 import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { requestObject } from "../../../kubernetes/client/connection/requests.ts"
 import { type ApiObject, getPodTemplate, type Pod } from "../../../kubernetes/objects.ts"
-import { getObjectAt } from "../../../common/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, listSpeakerSets } from "./installed.ts"
 import { findHelmRelease } from "./metallb/release.ts"
 import { describeSetOption, formatHelmSetOption } from "./metallb/values.ts"
 
 const key = "speaker.connectionDraining.enabled"
+const subject = "Admission policy"
+/** It creates the speakers' Pods. A policy may spare an administrator. */
+const creator = "system:serviceaccount:kube-system:daemon-set-controller"
 
-/**
- * Finds an admission policy that forbids NET_ADMIN, by sending the speaker's Pod as a dry run with and without it. Other refusals
- * say little, because the Pod's namespace and account may not exist yet.
- */
+/** Finds an admission policy that forbids NET_ADMIN, by sending the speaker's Pod as a dry run with and without it. */
 export async function checkAdmission(
   cluster: Pick<ApiClient, "request">,
   objects: readonly ApiObject[],
@@ -28,36 +29,33 @@ export async function checkAdmission(
   if (getObjectAt(helm?.values, "speaker", "connectionDraining")["enabled"] === false) return []
   if (installed?.isTroupe && installed.version === release.version) return []
 
-  // A policy may exempt the present speakers by their names, labels or account.
   const [daemonSet] = listSpeakerSets(objects, namespace)
-  const present = daemonSet && getPodTemplate(daemonSet)
-  const metadata = {
-    ...(present ?? speakerPod).metadata,
-    generateName: `${daemonSet ? getName(daemonSet) : "speaker"}-`,
-  }
-  const serviceAccountName = getObjectAt(present?.spec)["serviceAccountName"]
   const home = objects.some((one) => one.kind === "Namespace" && getName(one) === namespace) ? namespace : "default"
-  async function findRefusal(add: readonly string[]): Promise<string | undefined> {
-    const containers = speakerPod.spec.containers.map((container) => ({
-      ...container,
-      image: `${release.image}:${release.version}`,
-      securityContext: { ...container.securityContext, capabilities: { drop: ["ALL"], add } },
-    }))
-    const spec = { ...speakerPod.spec, serviceAccountName, containers }
-    const body = { apiVersion: "v1", kind: "Pod", metadata: { ...metadata, namespace: home }, spec } as Pod
-    const answer = await requestObject(cluster, podCollection(home), { verb: "create", query: { dryRun: "All" }, body })
-    return !answer.ok && answer.error.kind === "refused" ? answer.error.message : undefined
+  async function findRefusal(add: readonly string[], as: string | undefined): Promise<ApiFailure | undefined> {
+    const request = { verb: "create", query: { dryRun: "All" }, body: buildPod(daemonSet, home, add), as } as const
+    const answer = await requestObject(cluster, podCollection(home), request)
+    return answer.ok ? undefined : answer.error
   }
 
-  const refusal = await findRefusal(["NET_RAW", "NET_ADMIN"])
-  if (refusal === undefined) return []
-  const other = await findRefusal(["NET_RAW"])
-  const isCause =
-    other === undefined || (home === namespace && refusal.includes("NET_ADMIN") && !other.includes("NET_RAW"))
-  if (!isCause) return []
+  const capabilities = ["NET_RAW", "NET_ADMIN"]
+  const first = await findRefusal(capabilities, creator)
+  const as = first?.message.includes("cannot impersonate") ? undefined : creator
+  const refusal = as === undefined ? await findRefusal(capabilities, as) : first
+  // Without a DaemonSet, the Pod's namespace and account may not exist yet, so no result would be certain.
+  const reportUntested = (why: string) =>
+    daemonSet ? [createMigrationFinding("unknown", subject, `A rule against NET_ADMIN may remain unseen, ${why}`)] : []
+  if (refusal === undefined)
+    return as ? [] : reportUntested("because it may spare you, and you may not impersonate the DaemonSet controller")
+  if (refusal.kind === "unreachable") return reportUntested(`because ${refusal.message}`)
 
-  const text = `A policy refuses the speaker's Pod with the capability NET_ADMIN, so no speaker would start: "${truncateText(refusal, 300)}". Exempt the speakers, or do without connection draining`
-  const subject = "Admission policy"
+  const other = await findRefusal(["NET_RAW"], as)
+  const isCause =
+    other === undefined ||
+    (home === namespace && refusal.message.includes("NET_ADMIN") && !other.message.includes("NET_RAW"))
+  if (!isCause)
+    return reportUntested(`because the dry run also fails without it: "${truncateText(other.message, 300)}"`)
+
+  const text = `A policy refuses the speaker's Pod with the capability NET_ADMIN, so no speaker would start: "${truncateText(refusal.message, 300)}". Exempt the speakers, or do without connection draining`
   if (helm !== undefined)
     return [
       createMigrationFinding(
@@ -75,4 +73,17 @@ export async function checkAdmission(
       `--set ${key}=false`,
     ),
   ]
+}
+
+/** Takes the DaemonSet's own Pod if there is one, because a policy may go by its image, names, labels or account. */
+function buildPod(daemonSet: ApiObject | undefined, namespace: string, add: readonly string[]): Pod {
+  const template = daemonSet ? getPodTemplate(daemonSet) : speakerPod
+  const containers = asObjectArray(getObjectAt(template.spec)["containers"]).map((container) => {
+    if (container["name"] !== "speaker") return container
+    const securityContext = { ...getObjectAt(container, "securityContext"), capabilities: { drop: ["ALL"], add } }
+    return { ...container, securityContext, ...(!daemonSet && { image: `${release.image}:${release.version}` }) }
+  })
+  const metadata = { ...template.metadata, namespace, generateName: `${daemonSet ? getName(daemonSet) : "speaker"}-` }
+  const spec = { ...template.spec, containers, ...(!daemonSet && { serviceAccountName: undefined }) }
+  return { apiVersion: "v1", kind: "Pod", metadata, spec } as Pod
 }

@@ -99,7 +99,7 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
     const check = omitUndefined<MigrationCheck>({
       ...found,
       findings: scopeMigrationFindings([...admission, ...found.findings], options),
-      ready: found.ready && admission.length === 0,
+      ready: found.ready && admission.every(({ impact }) => impact !== "first"),
       next: scopeCommand(found.next, options),
       rollback: found.rollback && scopeCommand(found.rollback, options),
     })

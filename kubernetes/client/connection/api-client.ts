@@ -46,6 +46,8 @@ export interface ApiRequest {
   /** If true, integers above 2⁵³ in the response are parsed as BigInt, which is slower. */
   readonly hasExactIntegers?: boolean
   readonly contentType?: string
+  /** The user to impersonate, unless the kubeconfig names one. */
+  readonly as?: string | undefined
   readonly signal?: AbortSignal
   /** The timeout for the whole response. For `ApiClient.open`, it covers only the headers. Default 30 s. */
   readonly timeoutMs?: number
@@ -159,8 +161,9 @@ function toHttpRequest(server: string, request: ApiRequest, signal: AbortSignal)
   const query = new URLSearchParams()
   for (const [name, value] of Object.entries(request.query ?? {}))
     if (value !== undefined) query.set(name, String(value))
+  const as = request.as && { "Impersonate-User": request.as }
   const encoding = request.verb === "list" ? "gzip" : "identity"
-  const headers = { Accept: "application/json", "Accept-Encoding": encoding, "User-Agent": "troupe" }
+  const headers = { Accept: "application/json", "Accept-Encoding": encoding, "User-Agent": "troupe", ...as }
   const type = { "Content-Type": request.contentType ?? "application/json" }
   return {
     url: `${server}${request.path}${query.size > 0 ? `?${query.toString()}` : ""}`,

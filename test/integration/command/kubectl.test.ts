@@ -254,6 +254,31 @@ test("check finds a policy that forbids NET_ADMIN, also before the namespace exi
   t.is((await kubectl(kubeconfig, "get", "pods", "-n", "metallb-system", "-o", "name")).out, "")
 })
 
+test("check sends the DaemonSet's own Pod as its controller would, and says what it could not test", async (t) => {
+  const kubeconfig = await getKubeconfig()
+  const namespace = "mirrored"
+  const check = () => troupe(["check", `--kubeconfig=${kubeconfig}`, `--troupe-namespace=${namespace}`]).ended
+  const policy = (name: string, expression: string) =>
+    `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: ${name}}, spec: {
+      matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]},
+      validations: [{message: ${name}, expression: "${expression}"}]}}
+---\n{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: ${name}},
+      spec: {policyName: ${name}, validationActions: [Deny]}}`
+  await kubectl(kubeconfig, "create", "namespace", namespace)
+  await kubectl(kubeconfig, "create", "serviceaccount", "default", "-n", namespace)
+  await apply(
+    t,
+    `{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: speaker, namespace: ${namespace}}, spec: {
+      selector: {matchLabels: {app: metallb}}, template: {metadata: {labels: {app: metallb, component: speaker}},
+      spec: {containers: [{name: speaker, image: "mirror.example/troupe:0.1.0"}]}}}}
+---\n${policy("mirror", "object.spec.containers[0].image.startsWith('mirror.example/')")}
+---\n${policy("mighty", "'system:masters' in request.userInfo.groups || size(object.spec.containers[0].securityContext.capabilities.add) < 2")}`,
+  )
+  await eventually(t, async (t) => t.regex((await check()).out, /no\s+speaker\s+would\s+start[^]*mighty/))
+  await apply(t, policy("closed", "false"))
+  await eventually(t, async (t) => t.regex((await check()).out, /NOT COMPARED[^]*also\s+fails\s+without/))
+})
+
 test("a dry run that the API server cannot decide makes the plan incomplete", async (t) => {
   await apply(
     t,
