@@ -5,7 +5,7 @@ import type { KeyPair } from "../kubernetes/certificates/certificates.ts"
 import { rotateCertificates } from "../kubernetes/certificates/rotation.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { createWebhookHandler } from "../kubernetes/webhooks/handler.ts"
-import { maxJobs, reviewLimits } from "../kubernetes/webhooks/review-queue.ts"
+import { reviewLimits } from "../kubernetes/webhooks/review-queue.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import { watchCertificateFiles } from "./http/certificate-files.ts"
@@ -134,10 +134,9 @@ function createWebhookPort(
   { handler, refuse }: InstrumentedWebhooks,
 ) {
   const bodies = { limitBytes: reviewLimits.bodyBytes, budgetBytes: 2 * reviewLimits.bodyBytes, refuse }
-  // An unfinished TLS handshake holds about 90 kB, which must fit beside a review in the smallest advised memory limit.
   // An API server opens a connection for each review in progress, so one address may need them all.
-  // A flood can fill the queue, and keep those connections busy. The rest leaves as many for the API server.
-  const total = 2 * maxJobs + 30
+  // A flood can fill the queue, and keep those connections busy. The rest are for the API server.
+  const total = reviewLimits.jobs + 190
   const connections = { total, perSource: total }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), connections, bodies }
   let newest: KeyPair

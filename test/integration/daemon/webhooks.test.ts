@@ -36,11 +36,15 @@ const dnsName = `metallb-webhook-service.${namespace}.svc`
 /** Below the ephemeral port range, so that no other socket takes it. */
 const metricsPort = 20_000 + (process.pid % 10_000)
 
+/** The controller believes that it has this memory limit. The smallest advised one has the shortest queue to fill. */
+let limitMib = 192
+
 function controller(server: string, ...args: readonly string[]) {
+  const limit = `--import=data:text/javascript,process.constrainedMemory=()=>${limitMib * 2 ** 20}`
   const config = path.join(directory, "kubeconfig")
   fs.writeFileSync(config, kubeconfig(server))
   const common = [`--kubeconfig=${config}`, `--namespace=${namespace}`, "--health-probe-port=0"]
-  const child = spawn(process.execPath, [troupeMain, "controller", ...common, ...args], {
+  const child = spawn(process.execPath, [limit, troupeMain, "controller", ...common, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, METALLB_BGP_TYPE: "frr", KUBERNETES_SERVICE_HOST: "127.0.0.1" },
   })
@@ -78,6 +82,13 @@ async function sendBurst(port: string, count: number): Promise<number | undefine
 
 test.serial("160 reviews that one API server sends at once are all answered, as Helm 4 needs", async (t) => {
   t.is(await sendBurst(await startWebhook(t), 160), 160)
+})
+
+test.serial("without a memory limit, more than 160 are answered", async (t) => {
+  limitMib = 0
+  t.teardown(() => void (limitMib = 192))
+  // curl opens no more connections at once.
+  t.is(await sendBurst(await startWebhook(t), 300), 300)
 })
 
 // The flood and the burst share an address, so the queue ranks them by size alone. Between two addresses, the measured

@@ -2,7 +2,7 @@ import anyTest, { type ExecutionContext } from "ava"
 import * as fc from "fast-check"
 import { createLister } from "../../../../kubernetes/webhooks/existing.ts"
 import { type WebhookResponse, createWebhookHandler } from "../../../../kubernetes/webhooks/handler.ts"
-import { computeReviewLimits } from "../../../../kubernetes/webhooks/review-queue.ts"
+import { computeReviewLimits, reviewLimits } from "../../../../kubernetes/webhooks/review-queue.ts"
 import { webhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { connectTo, fakeApi, memoryLog, status } from "../../../support/kubernetes/client/fake-api.ts"
@@ -333,8 +333,8 @@ test("a pool of 1,000 IPv6 ranges is allowed", async (t) => {
 
 test("a flood is refused before an honest review is, even one from the same address", async (t) => {
   const { statuses, attack, isAllowed } = await startHostile(t)
-  const bomb = buildJsonBomb(0.0625, "1")
-  for (let i = 0; i < 196; i++) attack(bomb)
+  const bomb = buildJsonBomb(2 ** -8, "1")
+  for (let i = 0; i < reviewLimits.jobs + 36; i++) attack(bomb)
   t.deepEqual(await Promise.all([isAllowed(buildPoolReview(1)), isAllowed(buildPoolReview(1), "10.0.0.66")]), [
     true,
     true,
@@ -361,10 +361,10 @@ test("deep nesting is refused before it is parsed, and brackets in a string do n
 
 test("the limits of a review follow the container's memory limit", (t) => {
   const mib = 2 ** 20
-  t.deepEqual(computeReviewLimits(192 * mib), { heapMib: 32, bodyBytes: 2 * mib })
-  t.deepEqual(computeReviewLimits(384 * mib), { heapMib: 64, bodyBytes: 4 * mib })
+  t.deepEqual(computeReviewLimits(192 * mib), { heapMib: 32, bodyBytes: 2 * mib, jobs: 160 })
+  t.deepEqual(computeReviewLimits(384 * mib), { heapMib: 64, bodyBytes: 4 * mib, jobs: 1_278 })
   for (const unlimited of [0, 2 ** 64])
-    t.deepEqual(computeReviewLimits(unlimited), { heapMib: 128, bodyBytes: 16 * mib })
+    t.deepEqual(computeReviewLimits(unlimited), { heapMib: 128, bodyBytes: 16 * mib, jobs: 2_000 })
 })
 
 test("reviews that arrive during a list share the next one", async (t) => {
