@@ -259,11 +259,12 @@ function requestDecision(
 
 /** Without kube-proxy, the Service's clients fail from now on, so the check of the faults must not wait. */
 export function markChanged(
-  { own, health }: AnnouncerState,
+  { cache, own, health }: AnnouncerState,
   record: CachedService,
   { environment, timers }: ActorContext<AnnouncerMessage>,
 ): void {
-  const wasServed = record.changedMs <= (health?.proxyAnsweredMs ?? -Infinity)
+  if (!cache.isSynced) return
+  const wasServed = record.changedMs < (health?.proxyAnsweredMs ?? -Infinity)
   if (wasServed && own.faults.some(({ cause }) => cause === "no-kube-proxy"))
     timers.set("faults", 0, { kind: "faults-due" })
   record.changedMs = environment.clock.monotonicMs()

@@ -1,3 +1,4 @@
+import { setLruEntry } from "../../common/collections.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { type Ip, ipFromBytes } from "../../protocols/ip.ts"
 
@@ -18,7 +19,14 @@ export class LinkActivity {
   readonly askedMs = { ipv4: -Infinity, ipv6: -Infinity }
   /** Set by the watch. Called for each request that was answered. */
   onReply: ((ip: Ip, requesterMac: string) => void) | undefined
+  /** The last senders of a broadcast, by MAC. */
+  readonly #broadcastMs = new Map<string, number>()
   #sampledMs = -Infinity
+
+  /** Returns when the last broadcast ARP packet of a host other than `mac` arrived. */
+  getBroadcastMs(mac: string): number {
+    return Math.max(...this.#broadcastMs.entries().map(([sender, atMs]) => (sender === mac ? -Infinity : atMs)))
+  }
 
   onRequest(protocol: "arp" | "ndp", frame: Uint8Array, nowMs: number): void {
     this.receivedMs = nowMs
@@ -26,10 +34,12 @@ export class LinkActivity {
     else if (frame[arpOperationAt] === 1) this.askedMs.ipv4 = nowMs
     if (nowMs - this.#sampledMs < sampleIntervalMs) return
     this.#sampledMs = nowMs
+    const mac = formatMac(frame.subarray(6, 12))
+    if (frame[0] === 0xff) setLruEntry(this.#broadcastMs, mac, nowMs, 2)
     const ip = ipFromBytes(frame.subarray(senderRange[protocol][0], senderRange[protocol][1]))
     const isAnnouncement = protocol === "arp" && ip === ipFromBytes(frame.subarray(38, 42))
     if (ip === undefined || isAnnouncement || ip === "0.0.0.0" || ip === "::") return
     const others = this.neighbors.filter((neighbor) => neighbor.ip !== ip)
-    this.neighbors = [{ ip, mac: formatMac(frame.subarray(6, 12)) }, ...others].slice(0, maxNeighbors)
+    this.neighbors = [{ ip, mac }, ...others].slice(0, maxNeighbors)
   }
 }

@@ -286,6 +286,10 @@ class LivenessState implements SegmentEnvironment {
     return this.#config.activity.askedMs[family]
   }
 
+  broadcastMs(mac: string): number {
+    return this.#config.activity.getBroadcastMs(mac)
+  }
+
   reserveCheckMs(): number {
     return this.#config.resources.reserveCheckMs()
   }

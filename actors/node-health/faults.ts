@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { type FaultCause, faultCauses, maxFaults, type NodeFault, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
-import { getPoolScope } from "../../decisions/announcement/faults.ts"
+import { getPoolScope, wholeNode } from "../../decisions/announcement/faults.ts"
 import { rows, settleMs } from "../../decisions/announcement/fitness.ts"
 import { includesInterface } from "../layer2/answers.ts"
 import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
@@ -69,14 +69,11 @@ export function checkFaults(inputs: Inputs, snapshot: ConfigSnapshot, { clock, h
   for (const scope of judgeUnanswered(config.nodeName, others, heard, announced, snapshot))
     if (!retries.has(scope) && retries.size < maxFaults) retries.set(scope, nowMs + retryMs)
 
-  const { isKubeProxyUp, isProxyAnswering, proxyAnsweredMs } = health ?? {}
+  const { isKubeProxyUp, isProxyAnswering } = health ?? {}
   const hasNeverHadProxy =
     isKubeProxyUp === undefined && isProxyAnswering === false && others.some((one) => one.isProxyUp)
   const scopes: Record<FaultCause, readonly number[]> = {
-    "no-kube-proxy":
-      isKubeProxyUp === false || hasNeverHadProxy
-        ? listStaleScopes(inputs.cache.records, snapshot, proxyAnsweredMs)
-        : [],
+    "no-kube-proxy": isKubeProxyUp === false || hasNeverHadProxy ? listWithoutProxy(inputs, others, snapshot) : [],
     "not-forwarding": host ? listUnforwardedPools(inputs, host, snapshot) : [],
     "no-link-local": layer2.report ? listPoolsWithoutNdp(config.nodeName, layer2.report, snapshot) : [],
     unanswered: [...retries.keys()],
@@ -108,6 +105,17 @@ export function checkFaults(inputs: Inputs, snapshot: ConfigSnapshot, { clock, h
     isCardStalled,
   }
   return isDeepStrictEqual(next, own) ? own : next
+}
+
+/** Returns the scopes that a node without kube-proxy leaves to the others. */
+function listWithoutProxy({ cache, health, own }: Inputs, others: readonly NodeMeta[], snapshot: ConfigSnapshot) {
+  if (!others.some(({ isProxyUp }) => isProxyUp)) return [wholeNode]
+  // After a crash of the announcer, only the last faults tell which Services had changed.
+  const known = own.faults.flatMap(({ cause, scope }) => (cause === "no-kube-proxy" ? scope : []))
+  const stale = new Set([wholeNode, ...listStaleScopes(cache.records, snapshot, health?.proxyAnsweredMs), ...known])
+  // A worse fault of another node would stop counting if this node listed the same scope.
+  const worse = others.flatMap(({ faults = [] }) => faults.filter(({ cause }) => rows[cause].severity === "failing"))
+  return [...stale.difference(new Set(worse.map(({ scope }) => scope)))]
 }
 
 /**

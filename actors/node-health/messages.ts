@@ -29,7 +29,7 @@ export interface NodeHealth {
   readonly isKubeProxyUp?: boolean
   /** Whether it has passed one of the last three checks. When it is removed from all nodes, none then looks better. */
   readonly isProxyAnswering?: boolean
-  /** When it passed its last check. It is set only once that is three checks ago. */
+  /** Until when its rules followed each change. It is set once it has missed three checks. */
   readonly proxyAnsweredMs?: number
   /** Absent until the node has had a gateway. */
   readonly gateways?: readonly Ip[]

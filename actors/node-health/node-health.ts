@@ -21,7 +21,7 @@ type Message =
   | NodeFacts
   | Targets
   | { readonly kind: "round-over" | "pod-answered" | "proxy-due" | "proxy-answered" | "proxy-silent" | "gateways-due" }
-  | { readonly kind: "proxy-late" }
+  | { readonly kind: "proxy-late" | "proxy-stuck" }
 
 interface HealthState {
   readonly config: NodeHealthConfig
@@ -29,6 +29,8 @@ interface HealthState {
   readonly nodes?: NodeFacts
   /** The rounds of probes until the warm-up ends without an answer. Absent before it begins. */
   readonly roundsLeft?: number
+  /** kube-proxy runs, but fails its check. */
+  readonly isProxyStuck?: boolean
 }
 type Context = ActorContext<Message>
 
@@ -39,6 +41,8 @@ const probesPerRound = 3
 const proxyIntervalMs = 5_000
 const proxyLateMs = 3.5 * proxyIntervalMs
 const proxySilenceMs = 60_000 + proxyIntervalMs
+/** kube-proxy fails its check only once a change has waited for twice its default sync period. */
+const proxyStuckMs = 60_000
 const gatewayScanMs = 60_000
 
 /** Checks whether this node is Ready, reaches Pods on other nodes and has a working kube-proxy, and finds its gateways. */
@@ -81,9 +85,12 @@ function handle(state: HealthState, message: Message, context: Context): HealthS
     case "proxy-answered":
       context.timers.set("silence", proxySilenceMs, { kind: "proxy-silent" })
       context.timers.set("late", proxyLateMs, { kind: "proxy-late" })
-      return withHealth(state, { isKubeProxyUp: true, isProxyAnswering: true })
+      return withHealth({ ...state, isProxyStuck: false }, { isKubeProxyUp: true, isProxyAnswering: true })
+    case "proxy-stuck":
+      return { ...state, isProxyStuck: true }
     case "proxy-late": {
-      const proxyAnsweredMs = context.environment.clock.monotonicMs() - proxyLateMs
+      const proxyAnsweredMs =
+        context.environment.clock.monotonicMs() - proxyLateMs - (state.isProxyStuck ? proxyStuckMs : 0)
       return withHealth(state, { isProxyAnswering: false, ...(state.health.isProxyAnswering && { proxyAnsweredMs }) })
     }
     case "proxy-silent":
@@ -144,8 +151,8 @@ function probeProxy(context: Context): void {
         timers.after(proxyIntervalMs, () => connection.destroy())
       },
       data(bytes) {
-        if (/^HTTP\/1\.\d 200/.test(new TextDecoder().decode(bytes.subarray(0, 12))))
-          context.send(context.self, { kind: "proxy-answered" })
+        const [, status] = /^HTTP\/1\.\d (\d+)/.exec(new TextDecoder().decode(bytes.subarray(0, 12))) ?? []
+        if (status) context.send(context.self, { kind: status === "200" ? "proxy-answered" : "proxy-stuck" })
       },
       closed: () => undefined,
     },

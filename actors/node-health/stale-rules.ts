@@ -3,7 +3,7 @@ import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import { findRange } from "../../decisions/allocation/pool-index.ts"
 import { isEndpointReady, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
-import { getAddressScope, getPoolScope, maxSingle, wholeNode } from "../../decisions/announcement/faults.ts"
+import { getAddressScope, getPoolScope, maxSingle } from "../../decisions/announcement/faults.ts"
 import { getIpFamily } from "../../protocols/ip.ts"
 import type { CachedServices } from "../announcer/cache.ts"
 
@@ -17,13 +17,13 @@ export const summarizeService = (service: ParsedService | undefined): string =>
   JSON.stringify([service?.ingress, service?.ports, service?.externalTrafficPolicy])
 
 /**
- * Returns the scopes that a node without kube-proxy leaves to the others.
- * @param answeredMs When kube-proxy last passed its check. If it never has, the node may have no rules at all.
+ * Returns the scopes of the Services that have changed without kube-proxy.
+ * @param answeredMs See `NodeHealth.proxyAnsweredMs`. If this speaker has never seen kube-proxy, the node may have no rules at all.
  */
 export function listStaleScopes(records: CachedServices, { pools }: ConfigSnapshot, answeredMs = -Infinity): number[] {
-  const stale = new Set(records.values().flatMap(({ ips, changedMs }) => (changedMs > answeredMs ? ips : [])))
+  const stale = new Set(records.values().flatMap(({ ips, changedMs }) => (changedMs >= answeredMs ? ips : [])))
   const groups = Map.groupBy(stale, (ip) => `${findRange(pools, ip)?.name} ${getIpFamily(ip)}`)
-  const scopes = [...groups.values()].flatMap((ips) => {
+  return [...groups.values()].flatMap((ips) => {
     const [first] = ips
     const pool = first && pools.get(findRange(pools, first)?.name ?? "")
     if (first === undefined || pool === undefined) return []
@@ -32,5 +32,4 @@ export function listStaleScopes(records: CachedServices, { pools }: ConfigSnapsh
     const protocols = (["layer2", "bgp"] as const).filter((protocol) => used[protocol].length > 0)
     return protocols.map((protocol) => getPoolScope(protocol, pool.name, getIpFamily(first)))
   })
-  return [wholeNode, ...scopes]
 }

@@ -1,5 +1,5 @@
-/** Silences with less than this between them are one series. */
-const gapMs = 10_000
+/** Silences with fewer rounds of pings between them are one series. After an outage or a stall, all pings are answered. */
+const seriesRounds = 6
 /** After the first silence of a series, a verdict takes as long as gossip's. Each further one doubles that. */
 export const firstPatienceMs = 6000
 const maxPatienceMs = 20_000
@@ -11,6 +11,7 @@ export class LossyPath {
   /** When its last heartbeat of any kind arrived. */
   seenMs = -Infinity
   #silences = 0
+  /** A silence that begins later starts a new series. */
   #endMs = -Infinity
   #longestGapMs = 0
 
@@ -20,16 +21,16 @@ export class LossyPath {
   }
 
   /** Records a silence in which pings or their acks were lost. */
-  add(sinceMs: number, nowMs: number): void {
-    if (sinceMs - this.#endMs >= gapMs) this.#silences = this.#longestGapMs = 0
+  add(sinceMs: number, nowMs: number, roundMs: number): void {
+    if (sinceMs >= this.#endMs) this.#silences = this.#longestGapMs = 0
     this.#silences++
-    this.#endMs = nowMs
+    this.#endMs = nowMs + seriesRounds * roundMs
   }
 
   /** Returns the detection time for a silence that has begun at `sinceMs`. */
   extend(detectionMs: number, sinceMs: number, nowMs: number): number {
     const isGone = nowMs - this.seenMs >= Math.max(detectionMs, gapsPerVerdict * this.#longestGapMs)
-    if (isGone || sinceMs - this.#endMs >= gapMs) return detectionMs
+    if (isGone || sinceMs >= this.#endMs) return detectionMs
     return Math.max(detectionMs, Math.min(maxPatienceMs, firstPatienceMs * 2 ** (this.#silences - 1)))
   }
 }

@@ -18,6 +18,7 @@ export interface ReachabilityResult {
 /** An address is reported as unreachable after this many unanswered ARP or NDP requests over at least `reportAfterMs`. */
 const minMisses = 4
 const reportAfterMs = 20_000
+const maxAckAgeMs = 2000
 const maxUnanswered = 1024
 
 /** A speaker whose replies this node tests. */
@@ -100,7 +101,7 @@ export class ReachabilityChecker {
     const subject = isCurrent ? known : createSubject()
     setLruEntry(this.#subjects, from, subject, monitorsPerNode)
     subject.sampledMs = nowMs
-    if (missed !== undefined) this.#excuse(subject, missed)
+    if (missed !== undefined) this.#excuse(subject, mac, missed)
     // Two nodes that get no ARP or NDP from each other have no other sign that both answer.
     if (isActive(this.#ownership.table.get(sample))) this.#ownership.query(from, sample)
 
@@ -119,12 +120,18 @@ export class ReachabilityChecker {
     unanswered.set(ip, { sinceMs, misses: misses + 1 })
   }
 
-  /** Takes back the last miss. A deaf node keeps it if this one's requests reach others, because the clients' are lost too. */
-  #excuse(subject: Subject, missed: NonNullable<Heartbeat["missed"]>): void {
+  /**
+   * Takes back the last miss. A deaf node keeps it if this one's requests reach others, or if it has missed a broadcast that
+   * this one got, because the clients' requests are then lost too. A multicast need not reach both.
+   */
+  #excuse(subject: Subject, mac: string, missed: NonNullable<Heartbeat["missed"]>): void {
+    const { host } = this.#context
     const { asked, unanswered } = subject
     if (asked === undefined) return
-    const replies = (other: Subject) => other !== subject && this.#hasReplied(other, getIpFamily(asked))
-    if (missed === "deaf" && this.#subjects.values().some(replies)) return
+    const family = getIpFamily(asked)
+    const replies = (other: Subject) => other !== subject && this.#hasReplied(other, family)
+    const hasMissedOne = family === "ipv4" && host.nowMs() - host.broadcastMs(mac) < reportAfterMs - maxAckAgeMs
+    if (missed === "deaf" && (hasMissedOne || this.#subjects.values().some(replies))) return
     if (unanswered.delete(asked)) subject.misses = Math.max(0, subject.misses - 1)
   }
 

@@ -1,5 +1,6 @@
-// Why a node is passed over for an address. Each reason is a row of `rows`, and `judgeNode` reads them for layer 2, BGP and
-// the commands. Speakers of two releases must elect alike, so a row's severity in layer 2 cannot change.
+// Why a node is passed over for an address. Each reason that lies in the node is a row of `rows`, and `judgeNode` reads them for
+// layer 2, BGP and the commands. `candidates.ts` adds those that lie in the Service, and `criteria.ts` turns severity into rank.
+// Speakers of two releases must elect alike, so a row's severity in layer 2 cannot change.
 //
 // Two rules act outside the election. A speaker that lacks a kept pool is taken out of its advertisements
 // (`actors/announcer/keepers.ts`), and an unplugged node loses each contest (`cluster/liveness/claims.ts`).
@@ -200,7 +201,10 @@ function lacksInterface({ missingInterfaces }: Signs, name: string, target: Targ
   return wanted !== "all" && wanted.every((one) => missing.includes(hashName(one)))
 }
 
-/** Only the first that the node lists counts. One of the whole node may do no harm, and so moves only what loses nothing. */
+/**
+ * Only the first that the node lists counts, as in 0.2.0, even if a later one is worse. Without kube-proxy, a node also lists
+ * `wholeNode`. Its old rules may still work, so that moves only the Services whose connections follow.
+ */
 function findFault({ faults, snapshot }: Signs, name: string, target?: Target): FaultCause | undefined {
   const own = faults?.get(name)
   if (own === undefined || target === undefined) return own?.[0]?.cause

@@ -31,8 +31,14 @@ export async function checkAdmission(
 
   const [daemonSet] = listSpeakerSets(objects, namespace)
   const home = objects.some((one) => one.kind === "Namespace" && getName(one) === namespace) ? namespace : "default"
+  let hasOurImage = daemonSet === undefined
   async function findRefusal(add: readonly string[], as: string | undefined): Promise<ApiFailure | undefined> {
-    const request = { verb: "create", query: { dryRun: "All" }, body: buildPod(daemonSet, home, add), as } as const
+    const request = {
+      verb: "create",
+      query: { dryRun: "All" },
+      body: buildPod(daemonSet, home, add, hasOurImage),
+      as,
+    } as const
     const answer = await requestObject(cluster, podCollection(home), request)
     return answer.ok ? undefined : answer.error
   }
@@ -40,7 +46,13 @@ export async function checkAdmission(
   const capabilities = ["NET_RAW", "NET_ADMIN"]
   const first = await findRefusal(capabilities, creator)
   const as = first?.message.includes("cannot impersonate") ? undefined : creator
-  const refusal = as === undefined ? await findRefusal(capabilities, as) : first
+  let refusal = as === undefined ? await findRefusal(capabilities, as) : first
+  // A policy may exempt MetalLB by its image.
+  if (refusal === undefined && installed?.isTroupe === false) {
+    hasOurImage = true
+    const ours = await findRefusal(capabilities, as)
+    if (ours !== undefined && (await findRefusal(["NET_RAW"], as)) === undefined) refusal = ours
+  }
   // Without a DaemonSet, the Pod's namespace and account may not exist yet, so no result would be certain.
   const reportUntested = (why: string) =>
     daemonSet ? [createMigrationFinding("unknown", subject, `A rule against NET_ADMIN may remain unseen, ${why}`)] : []
@@ -76,12 +88,17 @@ export async function checkAdmission(
 }
 
 /** Takes the DaemonSet's own Pod if there is one, because a policy may go by its image, names, labels or account. */
-function buildPod(daemonSet: ApiObject | undefined, namespace: string, add: readonly string[]): Pod {
+function buildPod(
+  daemonSet: ApiObject | undefined,
+  namespace: string,
+  add: readonly string[],
+  hasOurImage: boolean,
+): Pod {
   const template = daemonSet ? getPodTemplate(daemonSet) : speakerPod
   const containers = asObjectArray(getObjectAt(template.spec)["containers"]).map((container) => {
     if (container["name"] !== "speaker") return container
     const securityContext = { ...getObjectAt(container, "securityContext"), capabilities: { drop: ["ALL"], add } }
-    return { ...container, securityContext, ...(!daemonSet && { image: `${release.image}:${release.version}` }) }
+    return { ...container, securityContext, ...(hasOurImage && { image: `${release.image}:${release.version}` }) }
   })
   const metadata = { ...template.metadata, namespace, generateName: `${daemonSet ? getName(daemonSet) : "speaker"}-` }
   const spec = { ...template.spec, containers, ...(!daemonSet && { serviceAccountName: undefined }) }

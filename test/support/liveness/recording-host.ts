@@ -33,6 +33,7 @@ export class RecordingHost implements SegmentEnvironment {
   getGossipLink = () => undefined
   receivedMs = () => -Infinity
   askedMs = () => -Infinity
+  broadcastMs = () => -Infinity
   testLink = () => false
   send(): void {}
   countDrop(): void {}

@@ -97,7 +97,10 @@ test("an address tries three nodes if the replies of all five are dropped", asyn
 })
 
 /** Starts speakers that do not get the ARP requests that `isDropped` accepts. Each of the three nodes leads some addresses. */
-async function startUnasked(isDropped: (host: string, isFromNode: boolean, address: Ip) => boolean) {
+async function startUnasked(
+  isDropped: (host: string, isFromNode: boolean, address: Ip) => boolean,
+  options: Options = {},
+) {
   let isOn = false
   const environmentOf = (host: string, environment: Environment): Environment => {
     const open: Environment["packets"]["open"] = (at, on) => {
@@ -111,7 +114,7 @@ async function startUnasked(isDropped: (host: string, isFromNode: boolean, addre
     return { ...environment, packets: { ...environment.packets, open } }
   }
   const addresses = Array.from({ length: 6 }, (_, i) => ip(`192.0.2.${10 + i}`))
-  const it = cluster(seed, { environmentOf, addresses })
+  const it = cluster(seed, { environmentOf, addresses, ...options })
   await it.settled()
   listMoves(it)
   isOn = true
@@ -136,6 +139,23 @@ test("an address leaves a node that gets nobody's requests", async (t) => {
   t.deepEqual(listMoves(it), rank(it).slice(1, 2))
   t.deepEqual(await it.client.resolve(web, it.sim), rank(it).slice(1, 2))
 })
+
+/** The client asks for the first address every two seconds. */
+async function keepAsking(it: Cluster, forMs: number): Promise<void> {
+  for (const endMs = it.sim.nowMs() + forMs; it.sim.nowMs() < endMs; await it.sim.runFor(2000))
+    await it.client.resolve(web, it.sim)
+}
+
+for (const hosts of [2, 3])
+  test(`${hosts} nodes: the only address leaves a node that misses a client's requests, but not just the nodes'`, async (t) => {
+    let deaf = ""
+    const it = await startUnasked((host, isFromNode) => isFromNode || host === deaf, { hosts, addresses: [web] })
+    await keepAsking(it, limitMs)
+    t.deepEqual(listMoves(it), [])
+    deaf = rank(it)[0] ?? ""
+    await keepAsking(it, limitMs)
+    t.deepEqual(await it.client.resolve(web, it.sim), rank(it).slice(1, 2))
+  })
 
 test("a crash of the announcer does not bring an unanswered address back", async (t) => {
   const it = await startFiltered((host, address) => host === "charlie" && address === web)

@@ -76,11 +76,12 @@ for (const address of [web, web6]) {
       })
     runPod("10.244.0.1")
     await it.settled()
-    await it.sim.runFor(6_000)
+    await it.sim.runFor(70_000)
     running.delete(first)
     await it.sim.runFor(100_000)
     runPod("10.244.0.1")
-    await it.sim.runFor(20_000)
+    await it.sim.settle(it.killActor(first, "/speaker/announcer"), { withinMs: 2_000 })
+    await it.sim.runFor(30_000)
     t.deepEqual(await listLeaders(it), [first], "the old rules still work")
 
     runPod("10.244.0.2")
@@ -93,6 +94,16 @@ for (const address of [web, web6]) {
     running.add(first)
     await it.sim.runFor(20_000)
     t.deepEqual(await listLeaders(it), [first])
+
+    runPod("10.244.0.3")
+    await it.sim.runFor(55_000)
+    running.delete(first)
+    await it.sim.runFor(100_000)
+    t.deepEqual(await listLeaders(it), [second], "the change on which kube-proxy got stuck")
+
+    running.clear()
+    await it.sim.runFor(100_000)
+    t.deepEqual(await listLeaders(it), [first], "no node is better")
   })
 
   test(`the handover of ${address} does not time out on a tunnel that no announcement crosses`, async (t) => {
