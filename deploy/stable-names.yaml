@@ -148,7 +148,7 @@ values:
   fullnameOverride: string
   global: any
   imagePullSecrets: array | object
-  initialAddresses: array | string
+  initialAddresses: array | string | object
   loadBalancerClass: string
   nameOverride: string
   networkpolicies.apiPort: integer

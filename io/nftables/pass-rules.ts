@@ -3,7 +3,7 @@
  * the address's first hop. That node takes the packet if it knows the connection, and otherwise returns it for the next hop.
  *
  * The TTL records the position. A client's packet gets 23. It is odd on the first node, and even on a node that it visits.
- * Each step lowers it and no rule raises it, so no contents of the maps can make a loop.
+ * Each step lowers it and no rule raises it, so no contents of the maps cause more than two frames for each hop.
  */
 import { maxHops, probeAddresses } from "../../common/pass-table.ts"
 import { toHostOrder } from "../netfilter.ts"

@@ -102,5 +102,5 @@ function buildPod(
   })
   const metadata = { ...template.metadata, namespace, generateName: `${daemonSet ? getName(daemonSet) : "speaker"}-` }
   const spec = { ...template.spec, containers, ...(!daemonSet && { serviceAccountName: undefined }) }
-  return { apiVersion: "v1", kind: "Pod", metadata, spec } as Pod
+  return { apiVersion: "v1", kind: "Pod", metadata, spec }
 }

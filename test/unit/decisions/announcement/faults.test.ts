@@ -50,6 +50,19 @@ test("without kube-proxy, only what connection draining keeps leaves the node", 
   t.deepEqual(decide(noProxy, sharing, { passGroups }), ["charlie", false])
 })
 
+test("the address of a Service with a UDP port stays on the node whose Pod is being replaced", (t) => {
+  const pods = endpoints("charlie", "alpha")
+  const terminating = pods.endpoints.map((one) =>
+    one.nodeName === "charlie" ? { ...one, ready: false, serving: true } : one,
+  )
+  const elect = (protocol: "TCP" | "UDP") => {
+    const local = service({ externalTrafficPolicy: "Local", ports: [{ protocol, port: 53 }] })
+    const { decision } = decideService(local, { ...pods, endpoints: terminating }, view({ passGroups }))
+    return decision.kind === "considered" && findLayer2Leader(decision.layer2)
+  }
+  t.deepEqual([elect("UDP"), elect("TCP")], ["charlie", "alpha"])
+})
+
 test("a fault counts only while a live speaker is known to be free of it", (t) => {
   const counts = (fault: NodeFault, other: Partial<FaultReport>) =>
     selectFaults(
