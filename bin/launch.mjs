@@ -1,10 +1,27 @@
+// Starts the `troupe` command. This file is plain JavaScript, so that an older Node gets to the check of its version.
 import { existsSync, statSync } from "node:fs"
 import module from "node:module"
 import { homedir } from "node:os"
 import path from "node:path"
-import { pathToFileURL } from "node:url"
-import { main } from "./main.mjs"
-import { becomeNode } from "./with-node.mjs"
+import { fileURLToPath, pathToFileURL } from "node:url"
+
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  process.stderr.write(
+    `Troupe needs Node 26 or newer, but this is Node ${process.versions.node}. Install it from https://nodejs.org.\n`,
+  )
+  process.exit(1)
+}
+
+const locate = (file) => fileURLToPath(new URL(file, import.meta.url))
+const source = locate("../lab/main.ts")
+
+/** The program of `troupe`. A checkout runs its sources. The npm package has only their bundle. */
+const main = existsSync(source) ? source : locate("../app/main.mjs")
+
+if (!existsSync(main)) {
+  console.error("Troupe was installed from Git without its script `prepare`, which builds it. Let npm run that script.")
+  process.exit(1)
+}
 
 const heapFlags = ["--max-semi-space-size=16", "--heap-growing-percent=50"]
 const maxYoungBytes = 16 * 2 ** 20
@@ -36,6 +53,26 @@ function findCache() {
     // A user without HOME and without an entry in /etc/passwd has no home.
     return undefined
   }
+}
+
+/**
+ * Replaces this process by Node with these arguments: the same process id, so that each signal arrives there, and once. A
+ * child process would get the signals of Ctrl-C and systemd twice: its own, and the one that its parent passes on.
+ */
+function becomeNode(scriptArgs) {
+  // See common/debug-signal.ts.
+  const args = ["--disable-sigusr1", ...scriptArgs]
+  if (process.platform === "win32") {
+    // Windows cannot replace a process. Its console sends Ctrl-C to the child too, so the parent only waits.
+    process.on("SIGINT", () => undefined)
+    const { spawnSync } = process.getBuiltinModule("node:child_process")
+    const { status, error } = spawnSync(process.execPath, args, { stdio: "inherit" })
+    if (error) throw error
+    process.exit(status ?? 1)
+  }
+  // A child's `node` must be this one.
+  const PATH = `${path.dirname(process.execPath)}${path.delimiter}${process.env.PATH ?? ""}`
+  process.execve(process.execPath, [process.execPath, ...args], { ...process.env, PATH })
 }
 
 /** Runs `troupe` with these arguments. */

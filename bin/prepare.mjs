@@ -15,7 +15,7 @@ if (isClone ? fs.realpathSync(startedIn) !== project : command === "pack" && fs.
   const emptied = isClone ? unlinkClone() : undefined
   if (!fs.existsSync("node_modules/esbuild/package.json"))
     execSync("npm ci --global=false --include=dev --include=optional --ignore-scripts --dry-run=false", { stdio })
-  execFileSync(process.execPath, ["bin/with-node.mjs", "deploy/release/package.ts"], { stdio })
+  execFileSync(process.execPath, ["deploy/release/package.ts"], { stdio })
   if (emptied !== undefined) copyDependencies(emptied)
 }
 

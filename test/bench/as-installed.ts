@@ -1,7 +1,7 @@
 // What MetalLB and Troupe use at rest, each as its own instructions install it by default. Each runs on a real cluster of two nodes, one
 // after the other, with 20 Services: first on layer 2, then on BGP with BFD. The figures are the kubelets', as in `kubectl top`.
 //
-//     node bin/with-node.mjs test/bench/as-installed.ts --metallb DIRECTORY --manifest metallb-frr-k8s.yaml [--samples 5] [--seconds 30]
+//     node test/bench/as-installed.ts --metallb DIRECTORY --manifest metallb-frr-k8s.yaml [--samples 5] [--seconds 30]
 //
 // DIRECTORY has the programs of MetalLB and frr-k8s (test/README.md). Needs root.
 import fs from "node:fs"

@@ -1,4 +1,4 @@
-// Measures false failures and detection times of BFD on an overloaded machine. Needs root and BIRD: `node bin/with-node.mjs
+// Measures false failures and detection times of BFD on an overloaded machine. Needs root and BIRD: `node
 // test/bench/bfd-busy.ts [short | seconds rounds]`. The default is 600 s and 60 rounds, and `short` is 20 s and 5.
 //
 // Two speakers each have one session with a BIRD in another network namespace, at 50 ms × 3 and at 10 ms × 3. The load exceeds

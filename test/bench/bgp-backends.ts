@@ -1,7 +1,7 @@
 // Measures the time from the speaker's decision on a new Service to its route at the router, for each BGP backend. Needs root,
 // BIRD, FRR, frr-pythontools and Go:
 //
-//     node bin/with-node.mjs test/bench/bgp-backends.ts [--rounds 8] [--services 1] [--only native,frr,frr-k8s]
+//     node test/bench/bgp-backends.ts [--rounds 8] [--services 1] [--only native,frr,frr-k8s]
 //
 // The native session, the FRR sidecar and frr-k8s each peer with BIRD, which is polled every few milliseconds. The new address
 // sorts in the middle of the others. `fewest routes` is the minimum number of other Services' routes at the router during a

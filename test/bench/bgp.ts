@@ -1,7 +1,7 @@
 // Measures how long a router takes to receive and to lose many routes. Troupe, GoBGP and BIRD send one after the other in the
 // same run, each to its own BIRD.
 //
-//     node bin/with-node.mjs test/bench/bgp.ts [short | routes …] [--rounds=N]
+//     node test/bench/bgp.ts [short | routes …] [--rounds=N]
 //
 // The default is 1,000, 10,000 and 100,000 routes in five rounds. `short` runs the first two sizes in two rounds. Needs root,
 // bird, gobgp, gobgpd and tcpdump.

@@ -1,6 +1,6 @@
 // Times the commands and the dashboard in large clusters of several shapes, in turns with `kubectl get` of the same objects. Needs root, etcd, GNU time and script.
 //
-//   node bin/with-node.mjs test/bench/commands.ts [--shapes bgp,layer2] [--services 50,500,5000] [--only status,plan] [--runs 5]
+//   node test/bench/commands.ts [--shapes bgp,layer2] [--services 50,500,5000] [--only status,plan] [--runs 5]
 //
 // There are three nodes for each 50 Services. The API server is real, and the daemons are stand-ins.
 import { spawn, spawnSync } from "node:child_process"

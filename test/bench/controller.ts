@@ -1,5 +1,5 @@
 /**
- * Measures the controller with many Services: `node bin/with-node.mjs test/bench/controller.ts [--services 10000]`. The count is a
+ * Measures the controller with many Services: `node test/bench/controller.ts [--services 10000]`. The count is a
  * multiple of 100, up to 25,600. The embedded API server runs in a separate process on the same processors.
  */
 import { fork } from "node:child_process"

@@ -3,7 +3,7 @@
 // opens ten connections a second. Needs the prerequisites of `npm run cluster` and Debian's `conntrack`. A run takes about two
 // minutes:
 //
-//     node bin/with-node.mjs test/bench/dead-node.ts [--runs 3] [--nodes 3,5] [--seconds 60] [--nodes-at-once 3]
+//     node test/bench/dead-node.ts [--runs 3] [--nodes 3,5] [--seconds 60] [--nodes-at-once 3]
 //         [--loses power,link] [--node announcing,another] [--dead-nodes report,fence]
 //
 // To save time, several clusters share the runs. `--nodes-at-once` limits their total number of nodes, but at least one

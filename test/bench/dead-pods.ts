@@ -2,7 +2,7 @@
 // defaults of its chart. Each loss is seen by several clients at once, one for each row. Needs the prerequisites of
 // `npm run cluster` and Debian's `conntrack`. A run takes two minutes:
 //
-//     node bin/with-node.mjs test/bench/dead-pods.ts [--runs 5] [--clusters bfd,no-bfd,two-nodes,reboot,forwarding,metallb]
+//     node test/bench/dead-pods.ts [--runs 5] [--clusters bfd,no-bfd,two-nodes,reboot,forwarding,metallb]
 //                                                    [--metallb DIRECTORY]
 //
 // With `reboot`, the power returns after 12 s. With `forwarding`, the node only stops forwarding, and the count starts 25 s later.

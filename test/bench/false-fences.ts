@@ -2,7 +2,7 @@
 // zero. There are three nodes with one Pod each, and ten requests a second. Needs the prerequisites of `npm run cluster` and
 // Debian's `etcd-client`:
 //
-//     node bin/with-node.mjs test/bench/false-fences.ts [--minutes 60] [--seed 1] [--busy 2]
+//     node test/bench/false-fences.ts [--minutes 60] [--seed 1] [--busy 2]
 //         [--disturbances nothing,processes,api-server,speakers,controller]
 //
 // The seed selects each disturbance, its node and its duration. During every third one, the switch also drops 5 % of all

@@ -1,7 +1,7 @@
 // Measures the working set and the CPU time of the daemons in a small cluster, minute by minute: three speakers with encrypted
 // gossip, the controllers, 20 Services, kubelet's probes, and a scrape every 30 s. Needs root, etcd, Go, BIRD and FRR.
 //
-//   node bin/with-node.mjs test/bench/footprint.ts [--minutes 20] [--only layer2,no-draining,bgp,delays]
+//   node test/bench/footprint.ts [--minutes 20] [--only layer2,no-draining,bgp,delays]
 //     --metallb DIRECTORY   also runs MetalLB's programs `speaker` and `controller` from there
 //     --changes 6           so often a minute, one Service is replaced and the endpoints of another move
 //     --bundle DIRECTORY    keeps Troupe's bundle there, and reuses it in later runs

@@ -1,4 +1,4 @@
-// Packet rates and failover times on a simulated segment: `node bin/with-node.mjs test/bench/heartbeats.ts [--nodes 3,100,1000]`.
+// Packet rates and failover times on a simulated segment: `node test/bench/heartbeats.ts [--nodes 3,100,1000]`.
 import { type Model, randomFrom } from "../support/liveness/model.ts"
 import { setProcess } from "../support/liveness/pairs.ts"
 import { measureRates, modelWithAddresses, type Rates } from "../support/liveness/rates.ts"

@@ -1,6 +1,6 @@
 // Measures memory, CPU and responsiveness of a speaker and the controller under attack, in its own lab. Needs Linux,
 // root and arping. The attacker is the lab's client, or this host for the controller.
-// `node bin/with-node.mjs test/bench/hostile.ts [--seconds 10] [--attacks frames,dead,…] [--keys with,without]`
+// `node test/bench/hostile.ts [--seconds 10] [--attacks frames,dead,…] [--keys with,without]`
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"

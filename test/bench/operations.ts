@@ -2,7 +2,7 @@
 // power loss. Counts what a client with open connections sees, for layer 2 and BGP at the same time. docs/reference/comparison.md has the
 // method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack` and `nginx-light`. One run of one program takes about 6 minutes:
 //
-//     node bin/with-node.mjs test/bench/operations.ts [--runs 1] [--programs troupe,no-draining,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
+//     node test/bench/operations.ts [--runs 1] [--programs troupe,no-draining,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
 //         [--events upgrade,local-roll-out,crash,pause,long-pause,flap,api-restart,troupe-drain,drain,reboot,shutdown,killall,power-loss,ingress-roll-out]
 //
 // `no-draining` is Troupe without connection draining. MetalLB is measured only with `--metallb`, a folder with its `controller` and `speaker`. It also needs

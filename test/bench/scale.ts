@@ -1,7 +1,7 @@
 // Measures the resource usage of the daemons in small and large clusters, against a real kube-apiserver. Needs
 // root, etcd, Go, BIRD and openssl.
 //
-//   node bin/with-node.mjs test/bench/scale.ts [--only services,wide,bfd,bgp,nodes,controller,namespaces,sizing] [--runs 5]
+//   node test/bench/scale.ts [--only services,wide,bfd,bgp,nodes,controller,namespaces,sizing] [--runs 5]
 //     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
 //     --baseline DIRECTORY   also runs another checkout of Troupe
 //     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs

@@ -3,7 +3,7 @@
 // own, and two faults at random moments. It exits with 1 if Troupe's route returns too late. Needs root, nft and the four
 // routers, and takes up to ten minutes:
 //
-//     node bin/with-node.mjs test/bench/short-faults.ts [--metallb DIRECTORY] [--seconds 3,10] [--runs 3] [--routers FRR,GoBGP]
+//     node test/bench/short-faults.ts [--metallb DIRECTORY] [--seconds 3,10] [--runs 3] [--routers FRR,GoBGP]
 //
 // A long fault also shows when a router drops a dead node's route: `--seconds 140 --faults 1`, and with `--graceful` for
 // graceful restart, which MetalLB's native mode lacks.

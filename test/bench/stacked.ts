@@ -1,7 +1,7 @@
 // Three nodes each run etcd and the control plane, and the announcing node loses its power. Counts the failed requests with
 // `fence`, by the other role that the node had. Needs Debian's `conntrack` and `etcd-client`. A run takes some two minutes:
 //
-//     node bin/with-node.mjs test/bench/stacked.ts [--runs 5] [--seconds 60] [--roles api-server,etcd,manager,controller]
+//     node test/bench/stacked.ts [--runs 5] [--seconds 60] [--roles api-server,etcd,manager,controller]
 //
 // `api-server`: the API server of all surviving speakers and controllers. The other roles are the leaders of etcd,
 // kube-controller-manager and Troupe's controller. Each run prints the roles that the node really had, and the controllers' log.

@@ -1,6 +1,6 @@
 // Times the command's start beside kubectl's, from the package's bundle and from this checkout. Needs bash.
 //
-//   node bin/with-node.mjs test/bench/start.ts [--runs 5]
+//   node test/bench/start.ts [--runs 5]
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import os from "node:os"

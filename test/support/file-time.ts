@@ -1,4 +1,4 @@
-// ava loads this module before each test file. It reports the file's time, for bin/test.mjs, and ends a file that hangs.
+// ava loads this module before each test file. It reports the file's time, for test/runner/run.ts, and ends a file that hangs.
 import type { ChildProcess } from "node:child_process"
 import { subscribe } from "node:diagnostics_channel"
 import path from "node:path"

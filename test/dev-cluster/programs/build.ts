@@ -3,7 +3,7 @@ import path from "node:path"
 import { UserError } from "../../../common/user-error.ts"
 import { buildIfMain, getFastBuildFlags, defineGoPrograms, type GoModule } from "./go-build.ts"
 
-/** The Kubernetes binaries to build from source. To build ahead of time, run this file with `node bin/with-node.mjs`. */
+/** The Kubernetes binaries to build from source. To build ahead of time, run this file with `node`. */
 
 const kubernetes = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet"] as const
 export type ProgramName = (typeof kubernetes)[number] | "kubectl" | "helm" | "pause"

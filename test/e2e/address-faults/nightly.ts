@@ -1,5 +1,5 @@
 // Runs two controllers against a real kube-apiserver, with slow and faulty writes, stale watches, and paused and killed leaders. It checks
-// every revision of the Services: `node bin/with-node.mjs test/e2e/address-faults/nightly.ts [--minutes 10] [--rate 4]`.
+// every revision of the Services: `node test/e2e/address-faults/nightly.ts [--minutes 10] [--rate 4]`.
 import { randomInt } from "node:crypto"
 import path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"

@@ -1,4 +1,4 @@
-// Ages the bundled daemons by count: `node bin/with-node.mjs test/e2e/aging/nightly.ts [--rounds 6] [--batches 20]`. Needs root and BIRD.
+// Ages the bundled daemons by count: `node test/e2e/aging/nightly.ts [--rounds 6] [--batches 20]`. Needs root and BIRD.
 // A batch creates and deletes 100 Services, a namespace, a pool and a Node, all with new names. Each round also breaks the
 // watches and the BGP sessions, and kills the threads of one speaker. The last round must add nothing that stays.
 // A shorter run fails, because the stores are not full yet.

@@ -1,6 +1,6 @@
 // Leaves MetalLB's operator by the commands of the guide, while clients use layer 2 and BGP. test/README.md explains the variables.
 //
-//     node bin/with-node.mjs test/e2e/cluster/metallb-operator.ts [frr|native]
+//     node test/e2e/cluster/metallb-operator.ts [frr|native]
 
 import assert from "node:assert/strict"
 import fs from "node:fs"

@@ -1,5 +1,5 @@
 // Two slow events on a real cluster: a node boots with its Pod routes late, and the speakers are replaced while the router
-// accepts sessions late. `node bin/with-node.mjs test/e2e/cluster/nightly.ts` needs root and takes about five minutes.
+// accepts sessions late. `node test/e2e/cluster/nightly.ts` needs root and takes about five minutes.
 import assert from "node:assert/strict"
 import { setTimeout as sleep } from "node:timers/promises"
 import { startCluster } from "../../dev-cluster/cluster.ts"

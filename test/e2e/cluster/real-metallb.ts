@@ -2,9 +2,9 @@
 // The peer has a password, and with 0.16 also BFD and IPv6 routes. The router has no graceful restart.
 // test/README.md explains the variables.
 //
-//     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [manifest] [chart]    # 0.16, with frr-k8s
-//     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts sidecar               # 0.16, with the FRR sidecar, which stays
-//     node bin/with-node.mjs test/e2e/cluster/real-metallb.ts [printed]             # an older version
+//     node test/e2e/cluster/real-metallb.ts [manifest] [chart]    # 0.16, with frr-k8s
+//     node test/e2e/cluster/real-metallb.ts sidecar               # 0.16, with the FRR sidecar, which stays
+//     node test/e2e/cluster/real-metallb.ts [printed]             # an older version
 
 import assert from "node:assert/strict"
 import { readFileSync, writeFileSync } from "node:fs"

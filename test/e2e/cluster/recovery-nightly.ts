@@ -1,6 +1,6 @@
 // Ends that nobody planned, each on a cluster of its own. It needs root, and each takes about five minutes.
 //
-//     node bin/with-node.mjs test/e2e/cluster/recovery-nightly.ts [router] [reboots]
+//     node test/e2e/cluster/recovery-nightly.ts [router] [reboots]
 //
 // With TROUPE_TEST_METALLB (test/README.md), MetalLB's speaker runs on the second node, and meets the same outage of the router.
 import assert from "node:assert/strict"

@@ -1,5 +1,5 @@
 // Checks that `status`, `diagnose`, the screens and the alerts raise no alarm for healthy set-ups, and that they notice faults of
-// Troupe itself from users' bug reports: `node bin/with-node.mjs test/e2e/diagnose/nightly.ts [PATTERN]`. Needs root.
+// Troupe itself from users' bug reports: `node test/e2e/diagnose/nightly.ts [PATTERN]`. Needs root.
 import fs from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as actions from "../../../lab/actions.ts"

@@ -3,7 +3,7 @@
 // Names select backends and steps. `--record` renews the recordings of the quick tests.
 // With TROUPE_WRITE_DOCS=1, the step `dashboard` renews the picture of the README.
 //
-//     node bin/with-node.mjs test/e2e/metallb/nightly.ts [--record] [frr-k8s] [native] [TROUBLE…] [dashboard] [commands] [mixed]
+//     node test/e2e/metallb/nightly.ts [--record] [frr-k8s] [native] [TROUBLE…] [dashboard] [commands] [mixed]
 
 import assert from "node:assert/strict"
 import fs from "node:fs"

@@ -1,4 +1,4 @@
-// These tests starve other processes, so `runLabs` in bin/test.mjs runs this file alone.
+// These tests starve other processes, so `runLabs` in test/runner/stages.ts runs this file alone.
 import type { ExecutionContext } from "ava"
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"

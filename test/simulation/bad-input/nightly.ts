@@ -1,4 +1,4 @@
-// Fuzzes each decoder with millions of inputs: `node bin/with-node.mjs test/simulation/bad-input/nightly.ts [--inputs 5000000]
+// Fuzzes each decoder with millions of inputs: `node test/simulation/bad-input/nightly.ts [--inputs 5000000]
 // [--seed N]`. At the first failure it prints the input and exits with 1.
 import { parseArgs } from "node:util"
 import { seed } from "../../support/seed.ts"

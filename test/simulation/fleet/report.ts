@@ -21,7 +21,7 @@ export function formatFailure({ scenario, violation, logLines }: Outcome): strin
 }
 
 export const formatCommand = (scenario: Scenario): string =>
-  `node bin/with-node.mjs test/simulation/fleet/nightly.ts --scenario '${JSON.stringify(scenario)}'`
+  `node test/simulation/fleet/nightly.ts --scenario '${JSON.stringify(scenario)}'`
 
 /** Formats durations as `p50 / p95 / max` in whole milliseconds. */
 export function formatPercentiles(times: readonly number[]): string {

@@ -1,4 +1,4 @@
-// Plays the allocator's chaos for many seeds: `node bin/with-node.mjs test/simulation/actors/allocator/nightly.ts [--seeds 1-1000]`.
+// Plays the allocator's chaos for many seeds: `node test/simulation/actors/allocator/nightly.ts [--seeds 1-1000]`.
 // It prints each broken promise, and then exits with 1.
 import { parseArgs } from "node:util"
 import "../../../support/crashes.ts"

@@ -1,4 +1,4 @@
-// Runs the dead-node scenario for 10,000 seeds: `node bin/with-node.mjs test/simulation/actors/dead-nodes/nightly.ts [--seeds
+// Runs the dead-node scenario for 10,000 seeds: `node test/simulation/actors/dead-nodes/nightly.ts [--seeds
 // 1-10000]`. If an invariant is violated, it prints the injected faults and exits with 1.
 import { fork } from "node:child_process"
 import { once } from "node:events"

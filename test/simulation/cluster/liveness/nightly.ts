@@ -1,4 +1,4 @@
-// Compares heartbeats with gossip alone: `node bin/with-node.mjs test/simulation/cluster/liveness/nightly.ts [--seeds 1-3000]`.
+// Compares heartbeats with gossip alone: `node test/simulation/cluster/liveness/nightly.ts [--seeds 1-3000]`.
 // Overlapping faults can cost one more failover by bad luck. So only `failures` fail a seed, and the rest counts in the totals.
 // So does the outage of a router that has missed a defense, because cluster/liveness/README.md promises it no reminder.
 // A night can be red although nothing has changed: in seed 1006267537, all three nodes have a fault of their link within 5 s.

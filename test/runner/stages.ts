@@ -1,35 +1,17 @@
-// Runs tests in stages and ends with one line: "N passed, N failed, N skipped". A failure does not stop later stages.
-//
-//   npm test                    static checks and unit tests
-//   npm test -- --changed       the type check, and the tests of what differs from main
-//   npm test -- --long          simulations, and tests with processes, real sockets or timers; they need only Node, too
-//   npm test -- --real          integration and end-to-end tests
-//   npm run test:all            all three
-//   npm run nightly [-- STAGE…] long runs; all stages, or those named
-//   npm test -- PATH… [FLAG…]   only these files or directories; flags go to ava
-import { spawn } from "node:child_process"
-import { randomInt } from "node:crypto"
+// The stages of each tier and of the nightly. `main.ts` chooses among them.
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { availableParallelism, tmpdir } from "node:os"
 import path from "node:path"
-import { createInterface } from "node:readline"
-import { getNodeEnvironment } from "./with-node.mjs"
+import { env, failures, listTestFiles, run, runAva, runNode, runScript } from "./run.ts"
 
-const args = process.argv.slice(2)
-const env = getNodeEnvironment()
-// Every test file is a process. The cache saves each from stripping types again, but it makes coverage imprecise.
-if (!env.NODE_V8_COVERAGE) env.NODE_COMPILE_CACHE ??= path.resolve("node_modules/.cache/compile")
-
-const counts = { passed: 0, failed: 0, skipped: 0 }
-const skipsByReason = new Map()
-const fileTimes = []
-const failures = []
+/** By name, in their order. Each resolves to true if it has passed. */
+export type Stages = Readonly<Record<string, () => Promise<boolean>>>
 
 // One more file than cores, because some tests wait for timers.
-const allCores = `--concurrency=${availableParallelism() + 1}`
+export const allCores = `--concurrency=${availableParallelism() + 1}`
 // Real programs have real timeouts. Three labs keep two cores busy, and so do two clusters.
 const threeFiles = "--concurrency=3"
-const twoFiles = "--concurrency=2"
+export const twoFiles = "--concurrency=2"
 // Kubernetes, Helm and the bundler are Go programs. With fewer collections, the bundler needs a third less CPU time.
 const lazyGo = { GOGC: "400" }
 
@@ -68,7 +50,7 @@ const nightlyFiles = [
   "test/e2e/lab/refusals.test.ts",
   "test/e2e/cluster/command.test.ts",
 ]
-const isDue = (file) => env.TROUPE_TEST_NIGHTLY || !nightlyFiles.includes(file)
+const isDue = (file: string) => env["TROUPE_TEST_NIGHTLY"] || !nightlyFiles.includes(file)
 /** The tests whose subject is a peer that `test/newest/with-peers.sh` replaces. */
 const peerTests = [
   ...["address-source", "witness", "lab/bgp-guide.test.ts", "lab/demo.test.ts"].map((name) => `test/e2e/${name}`),
@@ -79,18 +61,18 @@ const peerTests = [
     (name) => `test/integration/${name}.test.ts`,
   ),
 ]
-const quickStages = {
-  "Static checks": () => runNode(["bin/check.mjs"]),
+export const quickStages: Stages = {
+  "Static checks": () => runNode(["test/runner/check.ts"]),
   "Unit tests": () => runAva(["test/unit", allCores]),
 }
-const changedStages = {
-  Types: () => runNode(["bin/check.mjs", "types", "types-in-browser"]),
+export const changedStages: Stages = {
+  Types: () => runNode(["test/runner/check.ts", "types", "types-in-browser"]),
   "Tests of the change": runChanged,
 }
-const longStages = {
+export const longStages: Stages = {
   "Simulations and processes": () => runAva(["test/simulation", "test/process", allCores]),
 }
-const realStages = {
+export const realStages = {
   "Programs built with Go": usePrograms,
   "With a named repository": () => runScript("test/e2e/operator/published.ts"),
   Bundle: useBundle,
@@ -98,7 +80,7 @@ const realStages = {
   // A Kubernetes cluster would slow down the labs, so these run last.
   "Cluster tests": runClusters,
 }
-const nightlyStages = {
+export const nightlyStages: Stages = {
   programs: usePrograms,
   properties: runProperties,
   liveness: () => runScript("test/simulation/cluster/liveness/nightly.ts"),
@@ -133,16 +115,16 @@ const nightlyStages = {
   renumber: () => runScript("test/e2e/cluster/renumber-nightly.ts"),
   newest: runWithNewestPeers,
   "late-events": () => runScript("test/e2e/cluster/nightly.ts"),
-  ...(process.env.TROUPE_TEST_METALLB_SOURCE && {
+  ...(process.env["TROUPE_TEST_METALLB_SOURCE"] && {
     "real-metallb": () => runScript("test/e2e/cluster/real-metallb.ts"),
     "diagnose-metallb": () => runScript("test/e2e/metallb/nightly.ts"),
     "allocate-metallb": () => runScript("test/e2e/metallb/allocation-nightly.ts"),
   }),
-  ...(process.env.TROUPE_TEST_METALLB_OPERATOR && {
+  ...(process.env["TROUPE_TEST_METALLB_OPERATOR"] && {
     operator: () => runScript("test/e2e/cluster/metallb-operator.ts"),
   }),
-  ...(process.env.TROUPE_TEST_FLUX && { flux: () => runScript("test/e2e/cluster/flux-nightly.ts") }),
-  ...(process.env.TROUPE_TEST_KUBERNETES && { versions: () => runScript("test/e2e/cluster/versions-nightly.ts") }),
+  ...(process.env["TROUPE_TEST_FLUX"] && { flux: () => runScript("test/e2e/cluster/flux-nightly.ts") }),
+  ...(process.env["TROUPE_TEST_KUBERNETES"] && { versions: () => runScript("test/e2e/cluster/versions-nightly.ts") }),
   "nftables-reject": () =>
     runScript(
       "test/dev-cluster/command.ts",
@@ -155,50 +137,9 @@ const nightlyStages = {
   clusters: realStages["Cluster tests"],
   kernel: () => runScript("test/kernel/run.ts"),
 }
-if (args[0] === "--nightly") {
-  env.TROUPE_TEST_NIGHTLY = "1"
-  env.TROUPE_TEST_SEED ??= String(randomInt(2 ** 31))
-  console.log(`TROUPE_TEST_SEED=${env.TROUPE_TEST_SEED}`)
-}
-
-const stages = Object.entries(selectStages())
-for (const [name, runStage] of stages) {
-  const startMs = performance.now()
-  const failedBefore = counts.failed
-  console.log(`== ${name}`)
-  const isOk = await runStage()
-  if (!isOk) failures.push(`${name} failed.`)
-  if (!isOk && counts.failed === failedBefore) counts.failed++
-  console.log(`== ${name}: ${Math.round((performance.now() - startMs) / 1000)} s\n`)
-}
-printSummary()
-process.exitCode = counts.failed === 0 ? 0 : 1
-
-function selectStages() {
-  if (args.length === 0) return quickStages
-  if (args.join() === "--all") return { ...quickStages, ...longStages, ...realStages }
-  if (args.join() === "--changed") return changedStages
-  if (args.join() === "--long") return longStages
-  if (args.join() === "--real") return realStages
-  if (args[0] === "--nightly") return selectNightly(args.slice(1))
-  const hasPath = args.some((arg) => !arg.startsWith("-"))
-  const limit = args.some((arg) => /^(-c|--concurrency)\b/.test(arg))
-    ? []
-    : [args.some((arg) => /test\/(integration|e2e)/.test(arg)) ? twoFiles : allCores]
-  return { Tests: () => runAva([...(hasPath ? [] : ["test/unit"]), ...args, ...limit]) }
-}
-
-function selectNightly(names) {
-  const unknown = names.find((name) => !Object.hasOwn(nightlyStages, name))
-  if (unknown !== undefined) {
-    console.error(`There is no nightly stage "${unknown}". Available: ${Object.keys(nightlyStages).join(", ")}.`)
-    process.exit(2)
-  }
-  return names.length === 0 ? nightlyStages : Object.fromEntries(names.map((name) => [name, nightlyStages[name]]))
-}
 
 /** Returns a new folder that is removed when this process ends. */
-function createScratch() {
+function createScratch(): string {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   process.once("exit", () => rmSync(directory, { recursive: true }))
   // A process that a signal ends has no "exit" event.
@@ -207,21 +148,21 @@ function createScratch() {
 }
 
 /** Builds the Go programs, and makes later stages use the kubectl among them. The machine's own may be too old. */
-function usePrograms() {
+function usePrograms(): Promise<boolean> {
   const directory = createScratch()
-  env.PATH = `${directory}${path.delimiter}${env.PATH}`
+  env["PATH"] = `${directory}${path.delimiter}${env["PATH"]}`
   return runNode(["test/support/build-programs.ts", directory])
 }
 
 /** Makes later stages start their daemons from the bundle. A lab then needs a quarter less CPU time. */
-async function useBundle() {
+async function useBundle(): Promise<boolean> {
   const bundle = path.join(createScratch(), "bundle")
   const isOk = await runNode(["test/support/bundled/write.ts", bundle], console.log, lazyGo)
-  if (isOk) env.TROUPE_BUNDLE = bundle
+  if (isOk) env["TROUPE_BUNDLE"] = bundle
   return isOk
 }
 
-async function runLabs() {
+async function runLabs(): Promise<boolean> {
   // This file holds a CPU at real-time priority for ten seconds, which can stall another test for longer than BFD allows.
   const alone = "test/integration/io/priority.test.ts"
   const isOk = await runAva([alone])
@@ -241,7 +182,7 @@ async function runLabs() {
 }
 
 /** The clusters share one image. */
-async function runClusters() {
+async function runClusters(): Promise<boolean> {
   const image = path.join(createScratch(), "troupe.tar")
   const platform = `linux/${process.arch === "arm64" ? "arm64" : "amd64"}`
   const isBuilt = await runNode(
@@ -250,25 +191,25 @@ async function runClusters() {
     lazyGo,
   )
   // The nightly has more clusters, of which only two may run at once.
-  const limit = env.TROUPE_TEST_NIGHTLY ? twoFiles : threeFiles
+  const limit = env["TROUPE_TEST_NIGHTLY"] ? twoFiles : threeFiles
   const files = [...listTestFiles("test/e2e/cluster").filter(isDue), ...besideCluster]
   return isBuilt && runAva([...files, limit], { ...lazyGo, TROUPE_TEST_IMAGE: image })
 }
 
-async function runChanged() {
-  const files = []
-  const onLine = (line) => (/^test\/\S+$/.test(line) ? files.push(line) : console.log(line))
+async function runChanged(): Promise<boolean> {
+  const files: string[] = []
+  const onLine = (line: string) => (/^test\/\S+$/.test(line) ? files.push(line) : console.log(line))
   if (!(await runNode(["test/support/changed.ts"], onLine))) return false
   return files.length === 0 || runAva([...files, allCores])
 }
 
 /** Runs the tests that need only Node at their nightly size, and then their properties with four more seeds. */
-async function runProperties() {
+async function runProperties(): Promise<boolean> {
   const all = ["test/unit", "test/simulation", "test/process"].flatMap(listTestFiles)
   const properties = all.filter((file) => readFileSync(file, "utf8").includes('from "fast-check"'))
   for (let round = 0; round < 5; round++) {
     const files = round === 0 ? all : properties
-    const seed = String((Number(env.TROUPE_TEST_SEED) * 5 + round) % 2 ** 31)
+    const seed = String((Number(env["TROUPE_TEST_SEED"]) * 5 + round) % 2 ** 31)
     if (await runAva([...files, allCores], { TROUPE_TEST_SEED: seed })) continue
     failures.push(`To repeat it: TROUPE_TEST_NIGHTLY=1 TROUPE_TEST_SEED=${seed} npm test -- FILE`)
     return false
@@ -277,101 +218,13 @@ async function runProperties() {
 }
 
 /** Runs the tests that have a real peer with the peers of Debian's testing suite. */
-async function runWithNewestPeers() {
-  const withPeers = (...testArgs) => run("test/newest/with-peers.sh", [process.execPath, "bin/test.mjs", ...testArgs])
+async function runWithNewestPeers(): Promise<boolean> {
+  const withPeers = (...testArgs: readonly string[]) =>
+    run("test/newest/with-peers.sh", [process.execPath, "test/runner/main.ts", ...testArgs])
   const results = [
     await withPeers(...peerTests, threeFiles),
     await withPeers("test/e2e/cluster/cluster.test.ts"),
     await withPeers("--nightly", "frr"),
   ]
   return results.every(Boolean)
-}
-
-/** Runs a program that counts as one test. */
-async function runScript(...nodeArgs) {
-  const isOk = await runNode(nodeArgs, console.log)
-  if (isOk) counts.passed++
-  return isOk
-}
-
-function runNode(...rest) {
-  return run(process.execPath, ...rest)
-}
-
-/** Runs a program and passes each line of its output to `onLine`. Resolves to true if it exits with 0. */
-async function run(program, programArgs, onLine = printAndCount, moreEnv = {}) {
-  const child = spawn(program, programArgs, { stdio: ["ignore", "pipe", "pipe"], env: { ...env, ...moreEnv } })
-  // Ctrl-C reaches the child through the process group. SIGTERM must be forwarded.
-  const terminate = () => {
-    child.once("close", () => process.exit(1))
-    child.kill("SIGTERM")
-  }
-  process.once("SIGTERM", terminate)
-  for (const input of [child.stdout, child.stderr]) createInterface({ input }).on("line", onLine)
-  const code = await new Promise((resolve) => child.on("close", resolve))
-  process.removeListener("SIGTERM", terminate)
-  return code === 0
-}
-
-async function runAva(avaArgs, moreEnv) {
-  const files = avaArgs.flatMap(listTestFiles)
-  const total = files.length
-  if (env.NODE_COMPILE_CACHE && total > 20) await runNode(["bin/fill-cache.mjs", ...files])
-  let finished = 0
-  let report
-  const onLine = (line) => {
-    // ava explains its failures after this rule.
-    if (line.trim() === "─") report ??= []
-    else if (line.trim() !== "") report?.push(line)
-    // test/support/file-time.ts writes this line.
-    const [, file, seconds] = /^finished (\S+) in ([\d.]+) s$/.exec(line) ?? []
-    if (file === undefined) return printAndCount(line)
-    fileTimes.push({ file, seconds: Number(seconds) })
-    console.log(`[${++finished}/${Math.max(total, finished)}] ${line}`)
-  }
-  const isOk = await runNode(["bin/ava.mjs", "--no-color", ...avaArgs], onLine, moreEnv)
-  // In a long run, the reasons are far above the summary, and a CI system may keep only the end of a log.
-  const isLongRun = total > 1 || stages.length > 1
-  if (!isOk && isLongRun) failures.push(...(report ?? []).slice(0, 25).map((line) => line.slice(0, 160)))
-  return isOk
-}
-
-function listTestFiles(location) {
-  try {
-    return readdirSync(location).flatMap((name) => listTestFiles(path.join(location, name)))
-  } catch {
-    return location.endsWith(".test.ts") ? [location] : []
-  }
-}
-
-function printAndCount(line) {
-  console.log(line)
-  if (/^\s+✔ /.test(line)) counts.passed++
-  else if (/^\s+✘ /.test(line)) failures.push(line)
-  else if (/^\s+- \[(skip|todo)\]/.test(line)) {
-    const reason = /\(((?:needs|this kernel) .*)\)$/.exec(line)?.[1] ?? "see above"
-    skipsByReason.set(reason, (skipsByReason.get(reason) ?? 0) + 1)
-    counts.skipped++
-  }
-  const failed =
-    /^\s+(\d+) ((?:test|hook)s? failed|tests? remained pending|uncaught exception|unhandled rejection)/.exec(line)
-  if (failed) counts.failed += Number(failed[1])
-}
-
-function printSummary() {
-  if (fileTimes.length > 20) {
-    console.log("Slowest files:")
-    const slowest = fileTimes.sort((a, b) => b.seconds - a.seconds).slice(0, 10)
-    for (const { file, seconds } of slowest) console.log(`${seconds.toFixed(0).padStart(6)} s  ${file}`)
-  }
-  for (const [reason, count] of skipsByReason) console.log(`Skipped ${count}: ${reason}`)
-  for (const line of failures) console.log(line)
-  if (args.length === 0) {
-    console.log(`More tests (see test/README.md):
-  npm test -- --long    simulations, and tests with processes or sockets
-  npm run test:all      also real routers, labs and Kubernetes; needs root
-  npm run test:kernel   VLAN, VRF and other features, in a virtual machine
-  npm run coverage      the tests that need only Node, with a coverage report`)
-  }
-  console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`)
 }

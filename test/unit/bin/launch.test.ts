@@ -18,7 +18,7 @@ test("the command starts on Windows, which cannot replace a process, and passes 
     spawnSync(process.execPath, ["--import", `data:text/javascript,${pretend}`, ...args], { encoding: "utf8" })
   t.regex(run("bin/troupe.mjs", "config", "check", "-f", "examples/layer2.yaml").stdout, /valid/)
   t.regex(run("bin/troupe.mjs", "speaker", "--help").stdout, /--node-name/)
-  t.is(run("bin/with-node.mjs", "--eval", "process.exit(2)").status, 2)
+  t.is(run("bin/troupe.mjs", "speaker", "--no-such-flag").status, 1)
 })
 
 test("a command starts Node only once", (t) => {

@@ -10,7 +10,7 @@ const typesCache = ["--incremental", "--tsBuildInfoFile", "node_modules/.cache/t
 const threads = String(Math.ceil(availableParallelism() / 2))
 const goEnvironment = { GOMAXPROCS: threads, GOGC: "400" }
 
-const checks = {
+const checks: Readonly<Record<string, readonly string[]>> = {
   types: ["node_modules/typescript/bin/tsc", "--noEmit", "--checkers", threads, ...typesCache],
   // Only browser code may use the DOM types.
   "types-in-browser": ["node_modules/typescript/bin/tsc", "--noEmit", "--project", "command/ui/web/page"],
@@ -25,22 +25,22 @@ const checks = {
     "err",
     ".",
   ],
-  paths: ["bin/check-paths.mjs"],
+  paths: ["test/runner/check-paths.ts"],
 }
 
 const wanted = process.argv.slice(2)
 const queue = Object.keys(checks).filter((name) => wanted.length === 0 || wanted.includes(name))
 await Promise.all(Array.from({ length: availableParallelism() }, runQueued))
 
-async function runQueued() {
+async function runQueued(): Promise<void> {
   for (let name = queue.shift(); name !== undefined; name = queue.shift()) {
-    const { ok, output } = await run(checks[name])
+    const { ok, output } = await run(checks[name] ?? [])
     console.log(ok ? `ok     ${name}` : `FAILED ${name}\n${output.trimEnd()}`)
     if (!ok) process.exitCode = 1
   }
 }
 
-function run(command) {
+function run(command: readonly string[]): Promise<{ readonly ok: boolean; readonly output: string }> {
   const options = { env: { ...goEnvironment, ...process.env, NO_COLOR: "1" }, maxBuffer: Infinity }
   return new Promise((resolve) => {
     execFile(process.execPath, command, options, (error, stdout, stderr) =>

@@ -27,13 +27,13 @@ for (const file of entries) {
 }
 
 /** Leaves out URLs, absolute paths, patterns and words that contain a variable. */
-function listPaths(text) {
+function listPaths(text: string): readonly string[] {
   const words = text.match(/(?<![\w./@$<>{}*~:-])[\w.][\w./-]*(?![\w./*<{$-])/g) ?? []
   return words.map((word) => word.replace(/(?<=[\w/])\.$/, "")).filter((word) => isPath(word) && !foreign.test(word))
 }
 
-function isPath(word) {
-  const [first, ...rest] = word.split("/")
+function isPath(word: string): boolean {
+  const [first = "", ...rest] = word.split("/")
   // Other bare names, such as pool.yaml, are usually the reader's files.
   if (rest.length === 0) return /\w\.(ts|md)$/.test(word)
   const isDomain = /\w\./.test(first)
@@ -43,9 +43,9 @@ function isPath(word) {
 }
 
 /** A path starts at the root, in the chart, or anywhere in the top-level folder of `file`. A bare name may be anywhere. */
-function exists(name, file) {
+function exists(name: string, file: string): boolean {
   if (!name.includes("/")) return names.has(name)
-  const isIn = (folder) => known.has(path.join(folder, name, "."))
+  const isIn = (folder: string) => known.has(path.join(folder, name, "."))
   if (name.startsWith("../")) return isIn(path.dirname(file))
   const [module] = file.split("/")
   return [".", "deploy/chart"].some(isIn) || entries.some((entry) => entry.split("/")[0] === module && isIn(entry))

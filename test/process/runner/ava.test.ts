@@ -32,7 +32,7 @@ function runWithProgram(t: ExecutionContext, program: string, body: string) {
     })`,
   )
   const options = { cwd, env: childEnvironment, encoding: "utf8", timeout: 60_000 } as const
-  return { ...spawnSync(process.execPath, [path.resolve("bin/ava.mjs")], options), readLog }
+  return { ...spawnSync(process.execPath, [path.resolve("test/runner/ava.ts")], options), readLog }
 }
 
 test.serial("a run ends although a crashed file left a process that holds its output", (t) => {
