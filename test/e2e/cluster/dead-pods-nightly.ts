@@ -249,6 +249,7 @@ try {
   const events = await cluster.kubectl(["get", "events", "--all-namespaces", "--field-selector=reason=PodsAvoided"])
   assert.match(events, new RegExp(`node/${victim.name} +${leader.name} gets no response`))
   await waitForRules(leader, "delete the rules", (rules) => rules === "", 120_000)
+  await waitForNoRules()
   assert.deepEqual(await ask(web.ipv4), living)
 
   step("heartbeats excuse a node whose firewall also stops gossip")
