@@ -8,8 +8,32 @@ updates:
     commit-message: { prefix: dependencies }
     groups:
       koffi: { patterns: [koffi, "@koromix/*"] }
-      # These go into the image, and must not wait for a tool whose update fails.
-      runtime: { dependency-type: production, update-types: [minor, patch] }
+      # These go into the image, and must not wait for a tool whose update fails. Being bundled, they are devDependencies too.
+      runtime:
+        update-types: [minor, patch]
+        patterns:
+          - "@exodus/bytes"
+          - "@kubernetes/client-node"
+          - "@marcbachmann/cel-js"
+          - "@peculiar/x509"
+          - commander
+          - fast-json-patch
+          - htm
+          - ioredis
+          - ip-bigint
+          - js-yaml
+          - leven
+          - nact
+          - node-linux-*
+          - pprof-format
+          - preact
+          - prom-client
+          - pure-rand
+          - re2js
+          - reflect-metadata
+          - socks
+          - tar-stream
+          - yaml
       # A new version of these often needs changes to the code.
       style: { patterns: ["@biomejs/*", "oxlint*"] }
       tools: { dependency-type: development, update-types: [minor, patch] }
