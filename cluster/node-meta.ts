@@ -255,10 +255,7 @@ export interface NodeMeta {
   readonly lastResort?: ReportedLastResort
   /** The interfaces of the L2Advertisements for which the node has no usable interface, from `hashName`. */
   readonly missingInterfaces?: readonly number[]
-  /**
-   * Connection draining works between the nodes that have the same number, unless it is `noPassGroup`. Absent for a speaker of
-   * 0.1.0, whose elections always leave the node of a terminating Pod.
-   */
+  /** Connection draining works between the nodes that have the same number, unless it is `noPassGroup`. */
   readonly passGroup?: number
   /** The node's data planes, from `tagDataPlanes`, if its own netfilter has lately seen a client's connection beside them. */
   readonly provenPlanes?: number
@@ -270,7 +267,7 @@ export interface NodeMeta {
   readonly keptPools?: readonly number[]
   /** True if another speaker keeps a pool that this one has in no L2Advertisement. */
   readonly lacksKeptPool?: true
-  /** What keeps the node from serving some addresses. Absent for a speaker before 0.2.0, whose elections ignore faults. */
+  /** What keeps the node from serving some addresses. */
   readonly faults?: readonly NodeFault[]
   /** The addresses of other nodes for which this one gets no reply. `node` is from `hashName`. */
   readonly unanswered?: readonly { readonly node: number; readonly scope: number }[]

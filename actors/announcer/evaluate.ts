@@ -63,7 +63,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     election: collectElectionMeta(config, snapshot, members, spreadPolicy),
     downLinks: isLivenessOn ? collectDownLinks(members) : undefined,
     ...collectLastResort(state, snapshot),
-    ...collectPassGroups(members, config.nodeName, state.passGroup),
+    passGroups: collectPassGroups(members, config.nodeName, state.passGroup),
     drained,
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
     leaving: drain.isLeaving || undefined,

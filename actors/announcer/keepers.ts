@@ -25,7 +25,7 @@ export function limitToKeepers(snapshot: ConfigSnapshot, members: Members): Conf
   if (listKeptPools(snapshot).length === 0) return snapshot
   return limitKeptLayer2(snapshot, (node) => {
     const meta = members.get(node)?.nodeMeta
-    // MetalLB's speakers have no metadata, and keep their whole configuration. Those of 0.1.0 have no group, and keep none of it.
-    return meta === undefined || (meta.passGroup !== undefined && !meta.lacksKeptPool)
+    // MetalLB's speakers have no metadata, and keep their whole configuration.
+    return meta?.lacksKeptPool !== true
   })
 }

@@ -160,17 +160,13 @@ export function collectPassGroups(
   members: KnownMembers,
   nodeName: string,
   ownGroup: number,
-): Pick<ClusterView, "passGroups" | "hasEagerSpeaker"> {
+): ClusterView["passGroups"] {
   const groups = new Map<string, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
     const group = name === nodeName ? ownGroup : nodeMeta?.passGroup
     if (group !== undefined && group !== noPassGroup) groups.set(name, group)
   }
-  const isEager = ({ nodeMeta }: Member) => nodeMeta !== undefined && nodeMeta.passGroup === undefined
-  return omitUndefined({
-    passGroups: groups.size === 0 ? undefined : groups,
-    hasEagerSpeaker: listOtherSpeakers(members, nodeName).some(isEager) || undefined,
-  })
+  return groups.size === 0 ? undefined : groups
 }
 
 /** Returns undefined if heartbeats are not configured. */

@@ -102,8 +102,7 @@ export function buildElectionContext(
     preferred: {
       isMixedRing: view.isMixedRing,
       local,
-      leavesEarly:
-        local && (view.hasEagerSpeaker === true || (local.isTcp && canPassBetween(local.byNode.keys(), view))),
+      leavesEarly: local && local.isTcp && canPassBetween(local.byNode.keys(), view),
       getLastResort: (node) => judgeNode(view, node, target)[0],
     },
     policies,

@@ -30,8 +30,6 @@ export interface ClusterView extends RingSupport, Signs {
   readonly withoutDrainSupport?: ReadonlySet<string>
   /** `NodeMeta.passGroup` of the nodes on which connection draining works. Absent if there are none. */
   readonly passGroups?: ReadonlyMap<string, number>
-  /** True while a live speaker leaves the node of a terminating Pod even without connection draining. All must then elect so. */
-  readonly hasEagerSpeaker?: boolean
   /** True if fast failover is on. The speaker then works out in advance when it must take over each layer 2 address. */
   readonly hasFailoverRanks?: boolean
   /** Inputs for layer 2 election policies. Absent if no L2Advertisement sets a policy, or if no gossip data is available. */

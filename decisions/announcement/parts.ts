@@ -50,8 +50,8 @@ const split = memoize((service: ParsedService): Parts => {
 export function getElectionIp({ additional }: ServicePart, own: Ip, view: ClusterView): Ip {
   if (additional === undefined) return own
   // A former pair of main addresses was ranked by its first.
-  if (!view.isMixedRing && !view.hasEagerSpeaker) return additional.partner
-  // MetalLB and Troupe 0.1.0 elect one node for all addresses if they are in one pool, and otherwise announce none.
+  if (!view.isMixedRing) return additional.partner
+  // MetalLB elects one node for all addresses if they are in one pool, and otherwise announces none.
   const { pools } = view.snapshot
   return findRange(pools, additional.first) === findRange(pools, own) ? additional.first : own
 }

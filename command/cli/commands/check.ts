@@ -31,6 +31,7 @@ import { readCilium } from "../../admin/health/rivals.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { scopeCommand } from "../../admin/connect/scope.ts"
 import { listInstallNamespaces } from "../../admin/connect/troupe-namespace.ts"
+import { checkUpgrade, listNoteCollections } from "../check/upgrade.ts"
 import { describeCheck } from "../check/text.ts"
 import { listArchivedCollections } from "../collect/collections.ts"
 import { checkMigration, type MigrationCheck } from "../check/metallb/check.ts"
@@ -94,12 +95,14 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
       (one) => one.kind !== "Pod" || [installNamespace, "kube-system"].includes(getNamespace(one)),
     )
     const admission = await checkAdmission(cluster, [...common, ...objects], installNamespace, installed)
+    const upgrade = installed?.isTroupe ? await readUpgrade(cluster, installed) : []
+    const own = [...upgrade, ...admission]
     const found = checkMigration([...trusted, ...objects, ...cilium], installNamespace, release, [...general, ...gaps])
 
     const check = omitUndefined<MigrationCheck>({
       ...found,
-      findings: scopeMigrationFindings([...admission, ...found.findings], options),
-      ready: found.ready && admission.every(({ impact }) => impact !== "first"),
+      findings: scopeMigrationFindings([...own, ...found.findings], options),
+      ready: found.ready && own.every(({ impact }) => impact !== "first"),
       next: scopeCommand(found.next, options),
       rollback: found.rollback && scopeCommand(found.rollback, options),
     })
@@ -127,6 +130,18 @@ function refuseUnclear(objects: readonly ApiObject[], namespace: string): void {
     )
 }
 
+async function readUpgrade(cluster: ApiClient, installed: DetectedInstallation): Promise<readonly MigrationFinding[]> {
+  const isCurrent = installed.version === release.version
+  const lists = await Promise.all(
+    (isCurrent ? [] : listNoteCollections(installed.namespace)).map((one) => listCollection(cluster, one)),
+  )
+  const objects = lists.flatMap((list) => ("objects" in list ? list.objects : []))
+  return [...checkUpgrade(installed, objects), ...lists.flatMap((list) => ("objects" in list ? [] : reportGap(list)))]
+}
+
+const reportGap = ({ resource, failure }: { readonly resource: string; readonly failure: string }): MigrationFinding =>
+  createMigrationFinding("unknown", "Cluster", `Cannot list ${resource}: ${failure}`)
+
 /** Reads what a migration depends on, beyond `wanted`. `gaps` names the optional objects that could not be read. */
 async function readMetallb(cluster: ApiClient, installed: DetectedInstallation, common: readonly ApiObject[]) {
   const { namespace, tool, by } = installed
@@ -140,7 +155,7 @@ async function readMetallb(cluster: ApiClient, installed: DetectedInstallation, 
   async function readOptional(optional: Collection): Promise<void> {
     const found = await listCollection(cluster, optional)
     if ("objects" in found) objects.push(...found.objects)
-    else gaps.push(createMigrationFinding("unknown", "Cluster", `Cannot list ${found.resource}: ${found.failure}`))
+    else gaps.push(reportGap(found))
   }
   await readOptional(defineCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"))
   await readOptional(metallbCollection(namespace, "addresspools", "AddressPool"))

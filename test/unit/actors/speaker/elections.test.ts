@@ -23,11 +23,11 @@ const hashOrder = (address: string) => rankCandidates(names, ip(address), () => 
 
 /** `getGroup` returns a node's `NodeMeta.passGroup`. Without it, connection draining is off. */
 async function ring(
-  kind: "troupe" | "mixed" | "with 0.1.0",
+  kind: "troupe" | "mixed",
   before: (cluster: MemoryClusterApi) => void,
   getGroup?: (node: string) => number,
 ) {
-  const further = { troupe: [], mixed: [member("metallb")], "with 0.1.0": [troupeMember("older")] }[kind]
+  const further = { troupe: [], mixed: [member("metallb")] }[kind]
   const members = names.map((name) => troupeMember(name, "alive", { passGroup: getGroup?.(name) ?? noPassGroup }))
   const speakers = new Map<string, Speaker>()
   for (const nodeName of names) {
@@ -161,24 +161,18 @@ for (const [family, addressOf] of Object.entries(families)) {
     t.deepEqual([speaker.answering(address), speaker.preferred()], [[second], [second]])
   })
 
-  test(`${family}: beside a speaker of 0.1.0, all leave a terminating Pod as that one does`, async (t) => {
-    t.deepEqual((await ring("with 0.1.0", terminating)).answering(address), [second])
-  })
-
-  test(`${family}: where terminating Pods are left early, the address visits no other old Pod, and returns to no terminating one`, async (t) => {
+  test(`${family}: where terminating Pods are left early, the address follows the ready ones`, async (t) => {
     const before = (cluster: MemoryClusterApi) => {
       cluster.putEndpoints(endpointsOn("a", [second, third]))
       put(cluster, "a", address, local)
     }
-    const speaker = await ring("with 0.1.0", before)
+    const speaker = await ring("troupe", before, () => 1)
     const roll = async (ready: readonly string[], ending: readonly string[], thenMs: number) => {
       await speaker.change((cluster) => cluster.putEndpoints(endpointsOn("a", ready, ending)), thenMs)
       return speaker.answering(address)
     }
-    t.deepEqual(await roll([first, third], [second], 900), [second])
     t.deepEqual(await roll([first, third], [second], 100), [first])
     t.deepEqual(await roll([third], [first], 100), [third])
-    t.deepEqual(await roll([second, third], [first], 100), [third])
   })
 
   test(`${family}: MetalLB's rules stay in force in a mixed ring`, async (t) => {
