@@ -43,7 +43,7 @@ export const notes: readonly Note[] = [
   { text: "plan --exit-code also counts idle Services, other interfaces and new warnings. Review them." },
 ]
 
-const readRecords = (configMap: ApiObject): string => asStringMap(configMap.data)["assignments"] ?? ""
+const readRecords = (configMap: ApiObject): string => asStringMap(getObjectAt(configMap, "data"))["assignments"] ?? ""
 
 /** The objects that the notes read. */
 export const listNoteCollections = (namespace: string): readonly Collection[] => [

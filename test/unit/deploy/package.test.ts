@@ -6,5 +6,7 @@ import pkg from "../../../package.json" with { type: "json" }
 test("the command's package depends only on the addons of the bundled koffi", (t) => {
   const koffi = JSON.parse(fs.readFileSync("node_modules/koffi/package.json", "utf8")) as typeof pkg
   t.false("dependencies" in pkg)
-  t.deepEqual(pkg.optionalDependencies, koffi.optionalDependencies)
+  const addons = Object.entries(koffi.optionalDependencies)
+  const supported = addons.filter(([name]) => /-(linux|darwin|win32)-(x64|arm64)$/.test(name))
+  t.deepEqual(pkg.optionalDependencies, Object.fromEntries(supported))
 })

@@ -35,8 +35,10 @@ test("only the notes that concern the cluster are shown", (t) => {
   t.deepEqual(check(release.version, peers), [])
 
   const record = { addresses: [ip("192.0.2.1")], releasedAtMs: 1 }
-  const assignments = formatAddressRecord("a/gone", record) + formatAddressRecord("a/web", { ...record, isAwaited: true })
-  t.deepEqual(check("v0.2.1", [{ kind: "ConfigMap", data: { assignments } }]), ["different: Service a/web"])
+  const assignments =
+    formatAddressRecord("a/gone", record) + formatAddressRecord("a/web", { ...record, isAwaited: true })
+  const configMap = { kind: "ConfigMap", data: { assignments } }
+  t.deepEqual(check("v0.2.1", [configMap]), ["different: Service a/web"])
 })
 
 test("an older release must go step by step, and an unknown one is not guessed", (t) => {
