@@ -40,7 +40,7 @@ export interface Heartbeat {
   /** An address for which the sender answers. The recipient tests that with a request. */
   readonly sample: Ip | undefined
   /** Set if the request for the previous sample has not arrived. With `deaf`, nobody else's arrive in that family either. */
-  readonly missed?: (typeof missedKinds)[number]
+  readonly missed?: (typeof missedKinds)[number] | undefined
 }
 
 /** A node that does not answer the sender's heartbeats. */
