@@ -9,7 +9,7 @@ import { getName } from "../../../kubernetes/client/connection/metadata.ts"
 import { requestObject } from "../../../kubernetes/client/connection/requests.ts"
 import { type ApiObject, getPodTemplate, type Pod } from "../../../kubernetes/objects.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type DetectedInstallation, listSpeakerSets } from "./installed.ts"
+import { type DetectedInstallation, findDaemonContainer, listSpeakerSets } from "./installed.ts"
 import { findHelmRelease } from "./metallb/release.ts"
 import { describeSetOption, formatHelmSetOption } from "./metallb/values.ts"
 
@@ -31,14 +31,13 @@ export async function checkAdmission(
 
   const [daemonSet] = listSpeakerSets(objects, namespace)
   const home = objects.some((one) => one.kind === "Namespace" && getName(one) === namespace) ? namespace : "default"
-  let hasOurImage = daemonSet === undefined
-  async function findRefusal(add: readonly string[], as: string | undefined): Promise<ApiFailure | undefined> {
-    const request = {
-      verb: "create",
-      query: { dryRun: "All" },
-      body: buildPod(daemonSet, home, add, hasOurImage),
-      as,
-    } as const
+  async function findRefusal(
+    add: readonly string[],
+    as: string | undefined,
+    hasOurImage = daemonSet === undefined,
+  ): Promise<ApiFailure | undefined> {
+    const body = buildPod(daemonSet, home, add, hasOurImage)
+    const request = { verb: "create", query: { dryRun: "All" }, body, as } as const
     const answer = await requestObject(cluster, podCollection(home), request)
     return answer.ok ? undefined : answer.error
   }
@@ -46,13 +45,10 @@ export async function checkAdmission(
   const capabilities = ["NET_RAW", "NET_ADMIN"]
   const first = await findRefusal(capabilities, creator)
   const as = first?.message.includes("cannot impersonate") ? undefined : creator
-  let refusal = as === undefined ? await findRefusal(capabilities, as) : first
+  const ofInstalled = as === undefined ? await findRefusal(capabilities, as) : first
   // A policy may exempt MetalLB by its image.
-  if (refusal === undefined && installed?.isTroupe === false) {
-    hasOurImage = true
-    const ours = await findRefusal(capabilities, as)
-    if (ours !== undefined && (await findRefusal(["NET_RAW"], as)) === undefined) refusal = ours
-  }
+  const triesOurImage = ofInstalled === undefined && installed?.isTroupe === false
+  const refusal = triesOurImage ? await findRefusal(capabilities, as, true) : ofInstalled
   // Without a DaemonSet, the Pod's namespace and account may not exist yet, so no result would be certain.
   const reportUntested = (why: string) =>
     daemonSet ? [createMigrationFinding("unknown", subject, `A rule against NET_ADMIN may remain unseen, ${why}`)] : []
@@ -60,7 +56,9 @@ export async function checkAdmission(
     return as ? [] : reportUntested("because it may spare you, and you may not impersonate the DaemonSet controller")
   if (refusal.kind === "unreachable") return reportUntested(`because ${refusal.message}`)
 
-  const other = await findRefusal(["NET_RAW"], as)
+  const other = await findRefusal(["NET_RAW"], as, triesOurImage || daemonSet === undefined)
+  // The installed image passed, so this is a rule on registries, and the user will name a mirror.
+  if (triesOurImage && other !== undefined) return []
   const isCause =
     other === undefined ||
     (home === namespace && refusal.message.includes("NET_ADMIN") && !other.message.includes("NET_RAW"))
@@ -95,8 +93,9 @@ function buildPod(
   hasOurImage: boolean,
 ): Pod {
   const template = daemonSet ? getPodTemplate(daemonSet) : speakerPod
+  const name = (daemonSet && findDaemonContainer(daemonSet, "speaker")?.name) ?? "speaker"
   const containers = asObjectArray(getObjectAt(template.spec)["containers"]).map((container) => {
-    if (container["name"] !== "speaker") return container
+    if (container["name"] !== name) return container
     const securityContext = { ...getObjectAt(container, "securityContext"), capabilities: { drop: ["ALL"], add } }
     return { ...container, securityContext, ...(hasOurImage && { image: `${release.image}:${release.version}` }) }
   })

@@ -230,8 +230,12 @@ test("a viewer gets a plan, and learns what it leaves open", async (t) => {
   t.deepEqual([(await run(80)).code, (await run(70_000)).code], [0, 2])
 })
 
+const deletePolicies = async () =>
+  void (await kubectl(await getKubeconfig(), "delete", "validatingadmissionpolicybindings", "--all"))
+
 test("check finds a policy that forbids NET_ADMIN, also before the namespace exists, and prints the option that helps", async (t) => {
   const kubeconfig = await getKubeconfig()
+  t.teardown(deletePolicies)
   const check = (namespace: string) =>
     troupe(["check", `--kubeconfig=${kubeconfig}`, `--troupe-namespace=${namespace}`]).ended
   for (const namespace of ["default", "metallb-system"])
@@ -256,6 +260,7 @@ test("check finds a policy that forbids NET_ADMIN, also before the namespace exi
 
 test("check sends the DaemonSet's own Pod as its controller would, and says what it could not test", async (t) => {
   const kubeconfig = await getKubeconfig()
+  t.teardown(deletePolicies)
   const namespace = "mirrored"
   const check = () => troupe(["check", `--kubeconfig=${kubeconfig}`, `--troupe-namespace=${namespace}`]).ended
   const policy = (name: string, expression: string) =>
@@ -274,9 +279,33 @@ test("check sends the DaemonSet's own Pod as its controller would, and says what
 ---\n${policy("mirror", "object.spec.containers[0].image.startsWith('mirror.example/')")}
 ---\n${policy("mighty", "'system:masters' in request.userInfo.groups || size(object.spec.containers[0].securityContext.capabilities.add) < 2")}`,
   )
-  await eventually(t, async (t) => t.regex((await check()).out, /no\s+speaker\s+would\s+start[^]*mighty/))
+  await eventually(t, async (t) => t.regex((await check()).out, /no\s+speaker\s+would\s+start[^]*'mighty'/))
   await apply(t, policy("closed", "false"))
   await eventually(t, async (t) => t.regex((await check()).out, /NOT COMPARED[^]*also\s+fails\s+without/))
+})
+
+test("check finds a policy that exempts only MetalLB's image, also with Bitnami's name for the container", async (t) => {
+  const kubeconfig = await getKubeconfig()
+  t.teardown(deletePolicies)
+  const namespace = "bitnami"
+  await kubectl(kubeconfig, "create", "namespace", namespace)
+  await kubectl(kubeconfig, "create", "serviceaccount", "default", "-n", namespace)
+  await apply(
+    t,
+    `{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: metallb-speaker, namespace: ${namespace}}, spec: {
+      selector: {matchLabels: {app: metallb}}, template: {metadata: {labels: {app: metallb, component: speaker}},
+      spec: {containers: [{name: metallb-speaker, image: "docker.io/bitnami/metallb-speaker:0.15.2",
+        securityContext: {capabilities: {add: [NET_RAW]}}}]}}}}
+---\n{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: by-image}, spec: {
+      matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]},
+      validations: [{message: not-exempt, expression: "object.spec.containers.all(c, c.image.contains('/bitnami/') || !('NET_ADMIN' in c.securityContext.capabilities.add))"}]}}
+---\n{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: by-image},
+      spec: {policyName: by-image, validationActions: [Deny]}}`,
+  )
+  await eventually(t, async (t) => {
+    const { out } = await troupe(["check", `--kubeconfig=${kubeconfig}`, `--troupe-namespace=${namespace}`]).ended
+    t.regex(out, /no\s+speaker\s+would\s+start[^]*not-exempt/)
+  })
 })
 
 test("a dry run that the API server cannot decide makes the plan incomplete", async (t) => {
