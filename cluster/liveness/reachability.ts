@@ -4,7 +4,7 @@ import { getIpFamily, type Ip, type IpFamily } from "../../protocols/ip.ts"
 import { isActive } from "./address-state.ts"
 import { mayHaveClients } from "./claims.ts"
 import type { AddressOwnership } from "./ownership.ts"
-import { monitorsPerNode } from "./settings.ts"
+import { maxAgeMs, monitorsPerNode } from "./settings.ts"
 import type { SegmentContext } from "./state.ts"
 
 /** The results of the test ARP and NDP requests that this node sends for other nodes' Service addresses. */
@@ -18,7 +18,6 @@ export interface ReachabilityResult {
 /** An address is reported as unreachable after this many unanswered ARP or NDP requests over at least `reportAfterMs`. */
 const minMisses = 4
 const reportAfterMs = 20_000
-const maxAckAgeMs = 2000
 const maxUnanswered = 1024
 
 /** A speaker whose replies this node tests. */
@@ -130,7 +129,7 @@ export class ReachabilityChecker {
     if (asked === undefined) return
     const family = getIpFamily(asked)
     const replies = (other: Subject) => other !== subject && this.#hasReplied(other, family)
-    const hasMissedOne = family === "ipv4" && host.nowMs() - host.broadcastMs(mac) < reportAfterMs - maxAckAgeMs
+    const hasMissedOne = family === "ipv4" && host.nowMs() - host.broadcastMs(mac) < reportAfterMs - maxAgeMs
     if (missed === "deaf" && (hasMissedOne || this.#subjects.values().some(replies))) return
     if (unanswered.delete(asked)) subject.misses = Math.max(0, subject.misses - 1)
   }

@@ -15,6 +15,8 @@ export const getPingIntervalMs = (detectionMs: number): number =>
 export const heartbeatFramesPerSecond = 57
 export const heartbeatBurstFrames = 12
 export const minAckTimeoutMs = 15
+/** The age after which a heartbeat is no evidence. */
+export const maxAgeMs = 2000
 /** A timer that is later than this shows that the process was paused. */
 export const maxTimerLagMs = 100
 /** The time in which the speakers of a segment find each other. */
