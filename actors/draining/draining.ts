@@ -183,7 +183,7 @@ function sendProbes(state: DrainingState, context: Context): void {
 function checkProbes(state: DrainingState, context: Context): void {
   const { clock } = context.environment
   const keepers = state.tables.listKeepers().map(([, keeper]) => keeper)
-  for (const keeper of keepers) keeper.checkProbes(clock.monotonicMs())
+  for (const keeper of keepers) keeper.checkProbes(() => clock.monotonicMs())
   for (const keeper of keepers) keeper.write(clock.monotonicMs())
   const { host } = context.environment
   if (host)

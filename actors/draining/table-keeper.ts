@@ -190,12 +190,14 @@ export class TableKeeper {
     }))
   }
 
-  checkProbes(nowMs: number): void {
-    const { peers = [], trial, sentMs = nowMs } = this.#round ?? {}
+  checkProbes(readClock: () => number): void {
     this.#answered = []
     if (this.#table.head === undefined) return
     const read = this.#api.read()
     if (!read.ok) return this.#table.lose()
+    // The kernel gives ages. With a time from before the read, a stall would date an answer before its probe.
+    const nowMs = readClock()
+    const { peers = [], trial, sentMs = nowMs } = this.#round ?? {}
     const { packets, answeredAgoMs } = read.value
     this.#isStirred ||= packets.passed > (this.#packets?.passed ?? 0)
     this.#packets = packets

@@ -3,10 +3,10 @@ import { drainingActor } from "../../../../actors/draining/draining.ts"
 import type { ConnectionCount, DrainingCommand } from "../../../../actors/draining/messages.ts"
 import { describeDrain } from "../../../../command/admin/status/drain.ts"
 import type { HostNetworkConfigReader } from "../../../../common/host-network.ts"
-import type { PassTableApi } from "../../../../common/pass-table.ts"
+import type { PassEntry, PassTableApi } from "../../../../common/pass-table.ts"
 import { err, ok } from "../../../../common/result.ts"
 import type { DrainingAddress } from "../../../../decisions/draining/announcers.ts"
-import { busyMs } from "../../../../decisions/draining/probes.ts"
+import { busyMs, probeTimeoutMs } from "../../../../decisions/draining/probes.ts"
 import type { DrainingNode } from "../../../../decisions/draining/segment.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
@@ -18,9 +18,10 @@ const header = ["n1", "n2"].map(
   (name, i): DrainingNode => ({ name, internalIps: [ip(`10.0.0.${i + 1}`)], linkIps: [], macs: [name], state: "up" }),
 )
 
-/** Starts the actor of n1 on virtual time. Its kernel counts the calls, and n2 returns each probe. */
-async function start(more: Partial<PassTableApi> = {}) {
+/** Starts the actor of n1 on virtual time. Its kernel counts the calls, and n2 returns each probe. Each read takes `readMs`. */
+async function start(more: Partial<PassTableApi> = {}, readMs = 0) {
   const sim = simulate(1)
+  let stalledMs = 0
   const calls = { reads: 0, writes: 0 }
   const write = () => ok(void calls.writes++)
   const table: PassTableApi = {
@@ -29,7 +30,8 @@ async function start(more: Partial<PassTableApi> = {}) {
     update: write,
     read() {
       calls.reads++
-      return ok({ packets: { passed: 0, limited: 0 }, answeredAgoMs: new Map([["n2", 0]]) })
+      stalledMs += readMs
+      return ok({ packets: { passed: 0, limited: 0 }, answeredAgoMs: new Map([["n2", probeTimeoutMs + readMs]]) })
     },
     remove: write,
     scanConnections: () => ok(undefined),
@@ -43,7 +45,8 @@ async function start(more: Partial<PassTableApi> = {}) {
     open: (at, on) => host.packets.open({ ...at, interfaceIndex: 2 }, on),
   }
   const reader = {} as HostNetworkConfigReader
-  const environment = { ...host, packets, host: reader, openPassTable: () => table }
+  const clock = { ...host.clock, monotonicMs: () => host.clock.monotonicMs() + stalledMs }
+  const environment = { ...host, clock, packets, host: reader, openPassTable: () => table }
   const system = startActorSystem({ name: "test", environment, log: recordingLog() })
   const actor = system.spawn({ id: "draining", actor: drainingActor, config: { nodeName: "n1", tableName: "troupe" } })
 
@@ -92,6 +95,15 @@ test("a Pod that waits for its write is written before a move passes its connect
     await sim.runFor(1)
     t.is(calls.writes, 1, `${phaseMs}`)
   }
+})
+
+test("a busy node, which is slow to read the answers to its probes, keeps its hops", async (t) => {
+  const hops: (string | undefined)[] = []
+  const write = (_link: unknown, entries: ReadonlyMap<string, PassEntry | undefined>) =>
+    ok(void hops.push(...entries.values().map((entry) => entry?.hops.join())))
+  const { sim } = await start({ create: write, update: write }, 150)
+  await sim.runFor(60_000)
+  t.deepEqual(hops.slice(hops.indexOf("10.0.0.2")), ["10.0.0.2"])
 })
 
 test("where draining has no effect, a drain does not claim that no connection depends on the node", async (t) => {

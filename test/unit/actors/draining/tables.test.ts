@@ -123,7 +123,7 @@ function createSite(count: number, left: readonly string[] = []) {
         write()
         for (const keeper of listKeepers()) keeper.startProbes(kernel.nowMs).forEach(answer)
         kernel.nowMs += 100
-        for (const keeper of listKeepers()) keeper.checkProbes(kernel.nowMs)
+        for (const keeper of listKeepers()) keeper.checkProbes(() => kernel.nowMs)
         tables.sweep(
           () => (source) => !source.startsWith("10.244."),
           () => kernel.nowMs,
