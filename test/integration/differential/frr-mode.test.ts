@@ -94,10 +94,12 @@ for (const seed of seeds) {
     t.teardown(() => onBoth((testbed) => testbed.stop()))
 
     async function converge(expectation: Expectation, properties = /./): Promise<void> {
-      const deadlineMs = Date.now() + convergenceMs
+      let deadlineMs = Date.now() + convergenceMs
       let problems: readonly string[]
       do {
         await setTimeout(pollMs)
+        // On a busy machine, a reload alone can take a minute. The sessions start only then.
+        if (frrTestbed.isReloading) deadlineMs = Date.now() + convergenceMs
         const [native, frr] = await onBoth(async (testbed) => {
           const views = await readRouter(testbed.routerDirectory, cases)
           return cases.map(({ name }, at) => ({ ...views[at], ...readHeaders(testbed.capture, name) }))

@@ -126,6 +126,13 @@ export class Testbed {
     this.#pod = []
   }
 
+  /** True while FRR's reloader works. It leaves its copy of the file behind if FRR refuses that. */
+  get isReloading(): boolean {
+    const shared = `${this.#directory}/node/shared`
+    const hasFailed = Boolean(fs.statSync(`${shared}/last-error`, { throwIfNoEntry: false })?.size)
+    return fs.existsSync(`${shared}/loading.conf`) && !hasFailed
+  }
+
   /** Returns the lines that frr-reload.py would remove from the node's FRR if it loaded the same file again. */
   async linesRemovedByReload(): Promise<readonly string[]> {
     const directory = `${this.#directory}/node`
