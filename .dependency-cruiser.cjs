@@ -31,7 +31,7 @@ const allowed = {
   cluster: ["supervision", "protocols"],
   config: ["protocols"],
   supervision: [],
-  io: [],
+  io: ["protocols"],
 }
 /** The folders of kubernetes/client/, and those that each may import. */
 const clientLayers = { connection: [], watch: ["connection"], writers: ["watch", "connection"], lease: ["connection"] }
@@ -71,7 +71,7 @@ module.exports = {
       name: "nothing-imports-the-lab",
       severity: "error",
       comment: "The image holds no lab. The lab hands a daemon its outside world (daemon/machine.ts).",
-      from: { pathNot: "^(lab|test)/" },
+      from: { pathNot: "^(lab/|test/|main\\.ts$)" },
       to: { path: "^lab/" },
     },
     {

@@ -13,7 +13,7 @@ if (Number.parseInt(process.versions.node, 10) < 26) {
 }
 
 const locate = (file) => fileURLToPath(new URL(file, import.meta.url))
-const source = locate("../lab/main.ts")
+const source = locate("../main.ts")
 
 /** The program of `troupe`. A checkout runs its sources. The npm package has only their bundle. */
 const main = existsSync(source) ? source : locate("../app/main.mjs")

@@ -1,5 +1,7 @@
 import path from "node:path"
 
-/** Returns the path of one of the lab's own programs. In the npm package, the extension differs. */
+const extension = path.extname(import.meta.filename)
+
+/** Returns the path of a program that the lab starts. The npm package has their bundles, all in one folder. */
 export const locateProgram = (name: "main" | "node-agent" | "pass-trial"): string =>
-  path.join(import.meta.dirname, name + path.extname(import.meta.filename))
+  path.join(import.meta.dirname, name === "main" && extension !== ".mjs" ? ".." : ".", name + extension)

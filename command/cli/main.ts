@@ -1,4 +1,4 @@
-// The entry point of `troupe` in the image. Elsewhere it is `lab/main.ts`, which adds the lab.
+// The entry point of `troupe` in the image. Elsewhere it is the project's `main.ts`, which adds the lab.
 import { runTroupe } from "./run.ts"
 
 await runTroupe()

@@ -1,4 +1,4 @@
-// Writes the program of the npm package into app/, for `bin/prepare.mjs`. It is bundled, because Node runs no TypeScript under
+// Writes the program of the npm package into app/, for `prepare.ts`. It is bundled, because Node runs no TypeScript under
 // node_modules. koffi's addon differs between platforms, so npm installs it as a dependency.
 import fs from "node:fs"
 import path from "node:path"
@@ -6,7 +6,7 @@ import { bundleProgram, licensesFile } from "../image/program.ts"
 
 const project = path.resolve(import.meta.dirname, "../..")
 const directory = path.join(project, "app")
-const bundle = await bundleProgram(project, ["lab/main.ts", "lab/node-agent.ts", "lab/pass-trial.ts"])
+const bundle = await bundleProgram(project, ["main.ts", "lab/node-agent.ts", "lab/pass-trial.ts"])
 
 fs.rmSync(directory, { recursive: true, force: true })
 fs.mkdirSync(directory)

@@ -1,6 +1,6 @@
 import { asArray, isObject, parseJson } from "../../../common/json.ts"
 import { UserError } from "../../../common/user-error.ts"
-import { indexLines, maxDepth, parseYaml } from "./yaml.ts"
+import { indexLines, maxDepth, parseYaml } from "../../../kubernetes/parse-yaml.ts"
 
 export const maxBytes = 64 * 1024 * 1024
 const maxNodes = 5_000_000

@@ -6,7 +6,7 @@ import { formatList, inflect, pluralize } from "../../../diagnosis/text.ts"
 import { adviseOnBuild, kustomizationNames } from "./kustomize.ts"
 import { isMetalLBResource, isService } from "./objects.ts"
 import { type FileError, type ManifestSource, type ParsedManifests, parseManifests, renderAdvice } from "./parse.ts"
-import { parseYaml } from "./yaml.ts"
+import { parseYaml } from "../../../kubernetes/parse-yaml.ts"
 
 /**
  * Accounts for the manifests that a user wants to apply. What kustomize, Helm or envsubst has yet to render is `unchecked`.

@@ -23,7 +23,7 @@ export async function stageProject(project: string, target: string): Promise<voi
     } else fs.cpSync(source, `${target}/${file}`)
   }
   for (const file of await bundleProgram(project)) if ("content" in file) write(file.path, file.content)
-  write("lab/main.js", 'import "../app/main.mjs"')
+  write("main.js", 'import "./app/main.mjs"')
   const manifest = JSON.parse(fs.readFileSync(`${project}/package.json`, "utf8")) as object
   const ava = { files: ["test/**/*.test.js"], workerThreads: false, concurrency: 1, timeout: "600m" }
   write("package.json", JSON.stringify({ ...manifest, ava }))

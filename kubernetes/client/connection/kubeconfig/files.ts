@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs"
 import path from "node:path"
-import { LineCounter, parseAllDocuments, type Tags } from "yaml"
 import { asObjectArray, asString, getObjectAt, isObject, type JsonObject } from "../../../../common/json.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
+import { parseYaml } from "../../../parse-yaml.ts"
 import { describeKubeconfig } from "../default-config.ts"
 
 /** A cluster, user or context of a kubeconfig. */
@@ -48,33 +48,28 @@ export function readKubeconfig(files: readonly string[]): Result<Kubeconfig, str
   return ok(merged)
 }
 
-/** Go reads YAML 1.1, with `yes` and `<<`, but leaves dates and times as strings. The last of two equal keys wins. */
-const goYaml = {
-  version: "1.1",
-  uniqueKeys: false,
-  customTags: (tags: Tags) =>
-    tags.filter((tag) => typeof tag === "string" || !(tag.format === "TIME" || tag.tag.endsWith(":timestamp"))),
-} as const
-
 /** Windows PowerShell writes UTF-16 with a byte order mark. */
 const decode = (bytes: Buffer): string => bytes.toString(bytes[0] === 0xff ? "utf16le" : "utf8")
+
+/** kubectl reads no further. Comments and directives may precede the first `---`. */
+function cutFirstDocument(text: string): string {
+  const start = text.search(/^ *[^#%\s]/m)
+  const length = text.slice(start).search(/\n(?:---|\.{3})(?:\s|$)/)
+  return length < 0 ? text : text.slice(0, start + length + 1)
+}
 
 /** An error never quotes the file, because it contains credentials. */
 function readFile(file: string): Result<JsonObject, string> {
   try {
-    const lineCounter = new LineCounter()
-    // The library prints its warnings, which quote the text, unless the log level is "error".
-    const options = { ...goYaml, prettyErrors: false, logLevel: "error", lineCounter } as const
-    const [document] = parseAllDocuments(decode(readFileSync(file)), options)
-    const [syntaxError] = document?.errors ?? []
-    if (syntaxError) return err(`is not YAML: line ${lineCounter.linePos(syntaxError.pos[0]).line}`)
-    const value: unknown = document?.toJS() ?? {}
+    const parsed = parseYaml(cutFirstDocument(decode(readFileSync(file))))
+    if ("reason" in parsed) return err(`is not YAML: line ${parsed.line + 1}: ${parsed.reason}`)
+    const value = parsed.value ?? {}
     return isObject(value) ? ok(value) : err("is not a YAML mapping")
   } catch (thrown) {
     const { code } = thrown as NodeJS.ErrnoException
     if (code === "ENOENT") return err("does not exist")
     if (code === "EISDIR") return err("is a directory")
-    return err(code === undefined ? "has an invalid YAML alias" : `cannot be read (${code})`)
+    return err(`cannot be read (${code})`)
   }
 }
 

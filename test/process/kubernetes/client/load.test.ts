@@ -40,10 +40,15 @@ test.serial("kubeconfig errors name the file and the cause", async (t) => {
     error: `kubeconfig ${directory} is a directory`,
   })
 
-  t.is(await errorOf("users:\n  - token: secret\n  a: [b\n"), "kubeconfig FILE is not YAML: line 3")
+  t.is(
+    await errorOf("users:\n  - token: secret\n  a: [b\n"),
+    "kubeconfig FILE is not YAML: line 3: bad indentation of a mapping entry",
+  )
+  t.notRegex(await errorOf("users:\n  - token: *secret\n"), /secret/)
   t.is(await errorOf(""), "kubeconfig FILE has no current context (available: none)")
   t.is(await errorOf("just text"), "kubeconfig FILE is not a YAML mapping")
   const good = kubeconfig("https://10.0.0.1:6443")
+  t.is(await errorOf(`# mine\n---\n${good}\n---\n[`), await errorOf(good))
   t.is(await errorOf(good, "there"), 'kubeconfig FILE has no context "there" (available: here)')
   t.is(
     await errorOf(good.replace('"current-context":"here"', '"current-context":""')),

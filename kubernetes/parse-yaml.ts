@@ -1,6 +1,6 @@
 import { FAILSAFE_SCHEMA, load, type LoadOptions, Type, YAMLException } from "js-yaml"
 
-// The options with which js-yaml reads what kubectl's go-yaml reads, and the lines of fields.
+// For manifests and kubeconfigs: the options with which js-yaml reads what kubectl's go-yaml reads, and the lines of fields.
 
 /** The levels of lists and maps in a document. */
 export const maxDepth = 100
