@@ -1,6 +1,18 @@
 // A "burst" is the series of gratuitous ARP or NDP packets that draws the clients of an address to an interface (`bursts.ts`).
 // A second card that comes up in the same network, such as Wi-Fi beside a cable, "holds" its burst back. The burst would take the
 // clients from the card with the gossip address, which is known to work, to one that may be slower or may not forward at all.
+//
+// The hold ends when:
+// - the gossip card has been down for the detection time and `takeoverMs`, or has received nothing for `takeoverMs`,
+// - the second card gets the gossip address, the gossip card's MAC, or a narrower subnet of the address,
+// - the L2Advertisement names its interfaces,
+// - the address moves away and back, or the node must call its clients back from another node,
+// - a heartbeat hands the address back, because the watch asks for no recall while it believes that the first burst runs.
+//
+// Only the gossip card defends a held address. These simpler rules do harm:
+// - No heartbeats on an interface without a subnet. It then answers out of turn, and a VLAN loses its failover.
+// - Only one card of a subnet announces. The silent card may be the one that learns of a split.
+// - A gap in the gossip card's address ends the hold. The clients then go to the wrong card for good.
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"

@@ -1,6 +1,9 @@
 import { poolAnnotation } from "./request.ts"
 
-/* An operator that owns a Service may remove the annotation that names its pool at every change. Restoring it would never end. */
+/*
+ * An operator that owns a Service may remove the annotation that names its pool at every change. Restoring it would never end. So the
+ * controller gives up after three removals in ten minutes, unless the Service requests a pool.
+ */
 
 const maxRemovals = 3
 const windowMs = 600_000

@@ -12,6 +12,9 @@ const maxHistoryBytes = 300_000
  * Returns the content of the ConfigMap for a table. What this release does not know of `stored` stays: other keys, and the lines
  * `unknown` of `assignments` and `unknownHistory` of `history`. The displaced Services, the other claims and then the history get
  * the room that is left.
+ *
+ * With keys of 30 characters, there is room for a displaced address of each of 8,000 Services. Among 15,000 Services, only 5,400
+ * fit. A Service has at most about eight further retained addresses.
  */
 export function formatStoredRecords(
   table: RetentionTable,

@@ -27,7 +27,10 @@ export function ageClaim(claim: StoredClaim, endedMs: number): StoredClaim | und
 export const markRequest = (digest: string, { uid }: ParsedService): string =>
   digest === noRequest ? `${noRequest}:${hash("sha256", uid).slice(0, 8)}` : digest
 
-/** Returns what a recorded claim counts as. `service` is undefined while it does not exist. */
+/**
+ * Returns what a recorded claim counts as. `service` is undefined while it does not exist. A claim is only retained while the Service
+ * has another request. If the Service has left the address because of that request, undoing it does not make the claim bind again.
+ */
 export function getStrength(
   { cause, addresses, request }: StoredClaim,
   service: ParsedService | undefined,
