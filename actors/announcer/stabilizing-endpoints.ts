@@ -29,7 +29,10 @@ export interface StabilizingEndpoints {
   readonly dueMs: number
 }
 
-/** Hides a Service's new endpoints until kube-proxy has had time to install its rules. Their nodes rank last until then. */
+/**
+ * Hides a Service's new endpoints until kube-proxy has had time to install its rules. Their nodes rank last until then. There is no
+ * delay if no other Pod serves, if liveness is off, or in layer 2 if the other speakers are gone.
+ */
 export function selectStableEndpoints(
   allEndpoints: ServiceEndpoints,
   previousResult: {

@@ -7,6 +7,12 @@ import type { Environment } from "../../supervision/environment.ts"
 import type { BfdSessionReport, DesiredBfdSession } from "./messages.ts"
 import { getWildcard, maxBfdSessions, resolveBfdSession } from "./settings.ts"
 
+/*
+ * After a crash of the thread, its parent passes `lastReports`, and calls `sendHoldPacket`. That packet raises Detect Mult,
+ * so the peer waits up to 5 s for the next one. The first must leave within the peer's usual detection time. It is repeated
+ * each second until the new thread reports, for at most 30 s. That time starts anew if the thread reports and dies again.
+ */
+
 /** Returns what a session that was Up needs to go on after a crash. Its last report has all of it. */
 export const getResumeState = ({ state, remote }: BfdSessionReport): RemoteState | undefined =>
   state !== "up" || remote === undefined

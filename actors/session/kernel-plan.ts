@@ -117,7 +117,10 @@ const toHopKey = ({ gateway, interfaceIndex }: NextHop): string => `${gateway} $
 const selectDistinctHops = (hops: readonly NextHop[]): readonly NextHop[] =>
   [...new Map(hops.map((hop) => [toHopKey(hop), hop])).values()].slice(0, maxNextHops)
 
-/** Returns the policy routing rules for the given source prefixes, which are aggregated so that few rules are needed. */
+/**
+ * Returns the policy routing rules for the given source prefixes, which are aggregated so that few rules are needed. An advertised
+ * address gets one such as `17900: from 198.51.100.7 lookup 1790 proto 179`.
+ */
 function planRules(policies: readonly PolicyRoutingSources[]): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
   const rules = new Map<string, KernelRoutingRule>()
   let omittedRules = 0

@@ -10,6 +10,11 @@ import { bgpSocketOptions } from "./transport.ts"
 import type { PeerMessage } from "./peer-state.ts"
 
 /*
+ * Peers with the same family, `listenPort` and VRF share a socket. Keys are installed before a peer is admitted. TTL
+ * security applies after the handshake.
+ */
+
+/*
  * This file accepts inbound BGP connections on one TCP socket, and passes each to the actor of the matching peer.
  *
  *    set-allowed-peers                incoming, listening

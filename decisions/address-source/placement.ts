@@ -15,7 +15,8 @@ const moveDelayMs = 6_000
 
 /**
  * Returns the ranges from which new addresses are accepted: `spec.within`, or else the nodes' network. Every speaker's token can
- * write the report, so each default range contains an address of a Node or of the pool.
+ * write the report, so each default range contains an address of a Node or of the pool. For IPv4, that is a subnet of the speaker's
+ * interface, or the /16 around that address if the subnet is larger.
  */
 export function findAllowedRanges({ source, report, nodes }: SourceInput, learned: SourceStatus): readonly Prefix[] {
   const known = [
@@ -33,7 +34,10 @@ export function findAllowedRanges({ source, report, nodes }: SourceInput, learne
   return completeWithin(source.within, [...new Map(ranges.map((range) => [range.text, range])).values()])
 }
 
-/** Returns the report without the addresses and the prefix that would move Services, until it has named them for `moveDelayMs`. */
+/**
+ * Returns the report without the addresses and the prefix that would move Services, until it has named them for `moveDelayMs`. A new
+ * leader starts all waiting times again.
+ */
 export function delayMoves(
   input: SourceInput,
   learned: SourceStatus,

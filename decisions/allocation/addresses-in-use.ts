@@ -65,7 +65,10 @@ const listWideCidrs = memoize(({ spec }: ConfigResources["pools"][number]) =>
     .map((cidr) => ({ family: cidr.family, text: cidr.text, ...getPrefixBounds(cidr) })),
 )
 
-/** Finds the addresses of nodes, gateways, BGP peers and other hosts, and the network and broadcast addresses of their subnets. */
+/**
+ * Finds the addresses of nodes, gateways, BGP peers and other hosts, and the network and broadcast addresses of their subnets. A
+ * speaker lists up to four gateways in the condition `Gateways` of its ConfigurationState, and never announces them.
+ */
 export function findConfiguredAddresses(resources: ConfigResources): AddressesInUse {
   const { nodes, peers, pools, gateways = [], apiAddresses } = resources
   const uses = new Map<Ip, AddressUse>()

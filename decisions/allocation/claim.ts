@@ -11,7 +11,8 @@ import type { Ip } from "../../protocols/ip.ts"
  * - noted:     a restored Service says that it had the address. Its owner can write that, so it counts against nobody.
  *
  * The first three bind: no Service with a weaker claim gets the address, whatever it requests. A retained address is only
- * avoided (`address-candidate.ts`). `strength.ts` says when a claim counts for less.
+ * avoided (`address-candidate.ts`). `strength.ts` says when a claim counts for less. Other Services share a claimed address
+ * only once its owner has it.
  */
 const kinds = ["awaited", "reserved", "displaced", "retained", "noted"] as const
 
@@ -39,7 +40,7 @@ export const graceMs = 20_000
 /** How long after its creation a restored Service without a record waits at most. */
 export const noteWaitMs = 300_000
 
-/** A restore counts as running for this long after it has created a Service. */
+/** A restore counts as running for this long after it has created a Service. Without records, a Service that needs a new address waits for its end. */
 export const restoreQuietMs = 10_000
 
 const getRank = ({ kind }: Pick<Claim, "kind">): number => kinds.indexOf(kind)

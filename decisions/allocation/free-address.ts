@@ -10,6 +10,11 @@ import { findPool } from "./pool-index.ts"
 import type { AllocationRefusal, AssignmentMethod } from "./reasons.ts"
 import { getRequestedPool, getRequestedPools } from "./request.ts"
 
+/*
+ * A Service that cannot get all its retained addresses back is served like a new Service, and gets the rest only from an
+ * equally good pool. Retention never changes the priority or the IP families that other Services get.
+ */
+
 /** `method` is absent if the Service has these addresses already. */
 export type Choice = Result<
   { readonly addresses: readonly Ip[]; readonly method?: AssignmentMethod },

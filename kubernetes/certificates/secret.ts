@@ -10,6 +10,12 @@ import type { Secret } from "../objects.ts"
 import { requestObject } from "../client/connection/requests.ts"
 import { secretCollection } from "../client/connection/collections.ts"
 
+/*
+ * New certificates must pass the check of `verdict.ts` before they are stored. If one from the kept CA fails it, the
+ * controller logs why, and replaces the CA too. If those fail as well, it stores nothing, logs the reasons, and tries again
+ * later.
+ */
+
 export interface CertificateSecret {
   readonly cluster: ApiClient
   readonly namespace: string

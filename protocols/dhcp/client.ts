@@ -108,7 +108,10 @@ const declineWaitMs = 10_000
 /** How often an address that another host asks for is renewed at most. */
 const defendIntervalMs = 10_000
 const minRenewMs = 2_000
-/** A server that reboots may forget its leases, and tells nobody. Many leases are renewed less often, to spare its log. */
+/**
+ * A server that reboots may forget its leases, and tells nobody. So up to six leases are renewed every minute, and all when the link
+ * or the server returns. More leases are renewed less often, to spare its log.
+ */
 const refreshMs = { perSlot: 10_000, min: 60_000, max: 300_000 }
 /** A host that gets no offer repeats its DISCOVER for ever. */
 const doubtIntervalMs = 60_000

@@ -9,6 +9,17 @@ import type { Lease } from "../../objects.ts"
 import { leaseCollection } from "../connection/collections.ts"
 import { requestObject } from "../connection/requests.ts"
 
+/*
+ * No two machines' clocks are compared. A candidate takes over when it has seen no change for the lease duration on its own
+ * monotonic clock. A leader whose renewals are late holds back each write of addresses, pools or ConfigMaps. The write goes
+ * out when a renewal proves that it was decided within the term. So a slow API server makes addresses late, up to the
+ * request timeout of 30 s. A stopping leader renews until its work has ended, and then releases the Lease.
+ *
+ * A property test runs two to five machines with pauses, lost and late requests, partitions, and clocks that drift or jump.
+ * It does not cover a suspended machine, whose monotonic clock stops, or a Lease that is deleted before a standby has seen
+ * it.
+ */
+
 /**
  * Options for leader election, which works as in client-go, except that only another holder ends a term.
  * The defaults are safe even if one node's clock runs 20% faster than another's.

@@ -11,6 +11,14 @@ import { isFailoverError } from "../connection/shared-connection.ts"
 import { apiBackoff, sleep, type Time, urgentBackoff } from "../connection/time.ts"
 import type { ListMeta, ObjectOf } from "../../objects.ts"
 
+/*
+ * A watch is renewed after 5 to 10 minutes. After an error, the wait grows from 0.25 s to 12 s, and honors `Retry-After`. It
+ * grows only to 4 s if the server is unreachable, and to 30 s for a missing CRD, an expired list or a 429.
+ *
+ * etcd may have been restored, so an outage is followed by a new list. At other times, the resourceVersion must not
+ * decrease.
+ */
+
 export interface ReflectorEvents<T> {
   /** An object was added, changed or deleted. `value` is undefined if it was deleted. */
   changed(key: string, value: T | undefined): void

@@ -12,7 +12,10 @@ import type { ObjectOf } from "../../objects.ts"
 import { eventCollection } from "../connection/collections.ts"
 import { requestObject } from "../connection/requests.ts"
 
-/** Records Kubernetes Events in the background, like client-go. It counts repeated Events and applies rate limits. */
+/**
+ * Records Kubernetes Events in the background, like client-go. It counts repeated Events. Each Service has a burst of 25, plus one
+ * every five minutes. The queue holds 20,000, and sends four at a time.
+ */
 export interface EventRecorder {
   record(event: ServiceEvent): void
   recordOnNode(event: NodeEvent): void

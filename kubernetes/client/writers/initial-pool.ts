@@ -10,6 +10,12 @@ import { configurationCollections } from "../watch/parse/configuration.ts"
 import { openConfigMapStore } from "./config-map-store.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
 
+/*
+ * The L2Advertisement is written first, then the pool or the AddressSource, and then the ConfigMap. A leader that finds any
+ * pool writes only the ConfigMap, and one that finds the ConfigMap creates nothing. An invalid value writes none of them,
+ * and appears in the controller's ConfigurationState.
+ */
+
 interface InitialPoolOptions {
   readonly cluster: ApiClient
   readonly namespace: string

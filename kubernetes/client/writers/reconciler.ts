@@ -6,6 +6,11 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiFailure } from "../connection/failure.ts"
 import { apiBackoff, type Time, urgentBackoff } from "../connection/time.ts"
 
+/*
+ * A failed write is retried after 0.25 s to 12 s, or after up to 5 minutes if the error is permanent. Repeated corrections
+ * back off too, so that two conflicting writers do not overload the server.
+ */
+
 /**
  * A deduplicating work queue with workers, as in controller-runtime. A key is retried with exponential back-off if its reconcile
  * fails, or if another client keeps overwriting its object.

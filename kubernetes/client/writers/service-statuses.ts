@@ -31,7 +31,8 @@ const kinds = {
   bgp: { resource: "servicebgpstatuses", kind: "ServiceBGPStatus", generateName: "bgp-" },
 } as const
 
-// How long to wait for the watch to report a write by this speaker. After that, the object is fetched from the API server.
+// How long to wait for the watch to report a write by this speaker. Meanwhile, the write's response overrides the cache. After
+// that, the object is fetched from the API server.
 const watchLagMs = 10_000
 
 /** A status object from a response of the API server. `readMs` is the monotonic time at which the response arrived. */
