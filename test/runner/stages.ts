@@ -39,10 +39,10 @@ const nightlyFiles = [
   // These compare the command with kubectl.
   "test/integration/command/kubectl.test.ts",
   "test/integration/kubernetes/client/kubectl/same-as-kubectl.test.ts",
-  // These install the chart again and again. The gate has one cluster with its defaults, and the tutorial.
+  // These install the chart again and again. The gate has one cluster with its defaults, and the migration.
   "test/e2e/operator/clumsy.test.ts",
   "test/e2e/operator/initial-pool.test.ts",
-  "test/e2e/cluster/from-metallb.test.ts",
+  "test/e2e/cluster/tutorial.test.ts",
   "test/e2e/cluster/guides.test.ts",
   // The gate simulates an ipvlan that gets no ack at all.
   "test/e2e/lab/ipvlan.test.ts",
