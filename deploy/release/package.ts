@@ -1,4 +1,4 @@
-// Writes the program of the npm package into app/, for `prepare.ts`. It is bundled, because Node runs no TypeScript under
+// Writes the program of the npm package into app/, for `prepare.mjs`. It is bundled, because Node runs no TypeScript under
 // node_modules. koffi's addon differs between platforms, so npm installs it as a dependency.
 import fs from "node:fs"
 import path from "node:path"
