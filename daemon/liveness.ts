@@ -1,6 +1,7 @@
 import { defaultDetectionMs, maxDetectionMs, minDetectionMs } from "../cluster/liveness/settings.ts"
 import type { LivenessSettings } from "../cluster/liveness/state.ts"
 import { parseDurationMs } from "../common/duration.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
 import type { SpeakerFlags } from "./flags/daemon.ts"
 
@@ -19,7 +20,14 @@ export function readLivenessSettings(flags: SpeakerFlags): LivenessSettings {
   if (restartMs < 0)
     throw new UserError(`--restart-time must be 0 or a duration such as 60s, got ${JSON.stringify(restart)}`)
   const detectionMs = parseDetectionTime(flags.text("detection-time"))
-  return { liveness: flags.boolean("layer2-liveness"), conflictPolicy, detectionMs, restartMs }
+  const bypassesTc = flags.boolean("heartbeats-bypass-tc") || undefined
+  return omitUndefined({
+    liveness: flags.boolean("layer2-liveness"),
+    conflictPolicy,
+    detectionMs,
+    restartMs,
+    bypassesTc,
+  })
 }
 
 /**

@@ -102,6 +102,7 @@ values:
   controller.addressRetention: string | integer
   controller.affinity: array | object
   controller.command: string | array
+  controller.deadNodes: report | fence
   controller.enabled: boolean
   controller.extraContainers: array | object
   controller.image.pullPolicy: Always | IfNotPresent | Never
@@ -225,6 +226,7 @@ values:
   speaker.initContainers.cpFrrFiles.resources: array | object
   speaker.labels: array | object
   speaker.lastResortTaints: array | object
+  speaker.layer2.bypassTc: boolean
   speaker.layer2.liveness: boolean
   speaker.layer2.maxPacketsPerSecond: integer
   speaker.layer2.restartTime: string

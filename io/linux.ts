@@ -12,7 +12,13 @@ export const socketOption = {
   mark: 36,
   memoryInfo: 55,
 } as const
-export const packetOption = { addMembership: 1, dropMembership: 2, statistics: 6, qdiscBypass: 20 } as const
+export const packetOption = {
+  addMembership: 1,
+  dropMembership: 2,
+  statistics: 6,
+  qdiscBypass: 20,
+  ignoreOutgoing: 23,
+} as const
 export const packetMembership = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
 export const ipv4Option = { typeOfService: 1, ttl: 2, packetInfo: 8, receiveTtl: 12, minimumTtl: 21 } as const
 /** The Type of Service or Traffic Class octet for DSCP CS6, which routing protocols use (RFC 4594 §3.2). */

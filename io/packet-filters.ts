@@ -1,4 +1,5 @@
 import type { PacketSocketFilter } from "../common/host-network.ts"
+import { etherType } from "./linux.ts"
 
 /** A classic BPF instruction. The kernel filters each frame, so a rejected frame never wakes this process. */
 export type BpfInstruction = readonly [code: number, jumpTrue: number, jumpFalse: number, operand: number]
@@ -198,6 +199,13 @@ const incomingUntagged: readonly BpfInstruction[] = [
   refuse,
 ]
 
+const heartbeats: readonly BpfInstruction[] = [
+  [halfWordAt, 0, 0, 12],
+  [jumpIfEqual, 0, 1, etherType.heartbeat],
+  accept,
+  refuse,
+]
+
 const filters = {
   arp: arpRequests,
   "arp-claim": arpClaims,
@@ -207,6 +215,7 @@ const filters = {
   dhcp,
   // Heartbeats need no filtering, because the socket is bound to their EtherType.
   heartbeat: [accept],
+  "heartbeat-tap": [...incomingUntagged, ...heartbeats],
   bfd,
   connection: [...incomingUntagged, ...connections],
   "connection-ipv6": [...incomingUntagged, ...connections6],

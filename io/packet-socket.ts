@@ -144,6 +144,9 @@ export function openPacketSocket(
   if (!opened.ok) return opened
   const fd = opened.value
   enlargeReceiveBuffer(fd)
+  // Otherwise the kernel clones each outgoing packet, only for the filter to refuse it.
+  if ("frames" in filter && filter.frames === "heartbeat-tap")
+    setsockopt(fd, socketLevel.packet, packetOption.ignoreOutgoing, Uint8Array.of(1, 0, 0, 0), 4)
   const failed =
     "frames" in filter
       ? (attachFilter(fd, buildBpfFilterProgram(filter.frames, filter.interfaceIndex)) ??
@@ -199,6 +202,7 @@ const etherTypeByFrames = {
   heartbeat: etherType.heartbeat,
   bfd: etherType.ipv4,
   // Only a socket for all EtherTypes gets a frame before tc does.
+  "heartbeat-tap": etherType.all,
   connection: etherType.all,
   "connection-ipv6": etherType.all,
 } as const

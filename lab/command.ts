@@ -29,6 +29,7 @@ export interface LabOptions {
   /** The speakers' flags of the same names. */
   readonly detectionTime?: string
   readonly restartTime?: string
+  readonly heartbeatsBypassTc?: boolean
   readonly network: "auto" | "real" | "simulated"
   /** The scenario to run. Without one, the lab runs until Ctrl-C. */
   readonly script?: string
@@ -113,10 +114,11 @@ function listNotices(lab: TestLab, advice: string | undefined): string[] {
 }
 
 /** @throws {UserError} if a speaker would refuse them. */
-function buildSpeakerFlags({ detectionTime, restartTime }: LabOptions): string[] {
+function buildSpeakerFlags({ detectionTime, restartTime, heartbeatsBypassTc }: LabOptions): string[] {
   const args = Object.entries({ "detection-time": detectionTime, "restart-time": restartTime }).flatMap(
     ([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]),
   )
+  if (heartbeatsBypassTc) args.push("--heartbeats-bypass-tc")
   const flags = parseFlags(allSpeakerFlags, args, {})
   if (flags.ok) readLivenessSettings(flags.value)
   return args

@@ -19,6 +19,7 @@ export function addLabCommand(program: TroupeCommand, exit: (code: number) => vo
     .option("--seed <number>", "Repeat the kills of an earlier --script chaos (default: random)", Number)
     .option("--detection-time <duration>", "How long a node may be silent before it is replaced (default: 1.5s)")
     .option("--restart-time <duration>", "How long a node keeps its clients in an upgrade (default: 60s)")
+    .option("--heartbeats-bypass-tc", "Send the heartbeats around the nodes' tc programs")
     .notes(`
 The test lab runs Troupe on several virtual nodes. On Linux with iproute2 and curl, each node is a network namespace
 and sends real packets. You do not need root if user namespaces are allowed. To test BGP, install BIRD.

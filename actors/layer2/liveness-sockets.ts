@@ -8,6 +8,13 @@ import { decodeNdpClaim, buildSolicitationFrame } from "../../protocols/ndp/clai
 import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 
+interface LivenessSocketOptions {
+  readonly link: NetworkInterface
+  readonly arp: boolean
+  readonly ndp: boolean
+  readonly bypassesTc?: boolean | undefined
+}
+
 export interface LivenessSocketHandlers {
   onClaim(claim: AddressClaim): void
   /** Called for each heartbeat frame, if heartbeats are wanted. The bytes are valid only during the call. */
@@ -26,15 +33,17 @@ export class LivenessSockets {
   link: NetworkInterface
   /** False if a socket could not be opened. The error has been logged. */
   isOpen = true
+  readonly #heartbeats: "heartbeat" | "heartbeat-tap"
   readonly #sockets = new Map<PacketSocketFilter["frames"], PacketSocket>()
 
   constructor(
-    { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
+    { link, arp, ndp, bypassesTc }: LivenessSocketOptions,
     packets: PacketSocketApi,
     log: Log,
     handlers: LivenessSocketHandlers,
   ) {
     this.link = link
+    this.#heartbeats = bypassesTc ? "heartbeat-tap" : "heartbeat"
     const open = (frames: PacketSocketFilter["frames"], frame: (bytes: Uint8Array) => void) => {
       // Socket errors are ignored here, because the layer 2 actor detects link failures when it scans the interfaces.
       const callbacks = { frame, allRead: () => handlers.onBatchEnd?.(), error: () => undefined }
@@ -42,7 +51,7 @@ export class LivenessSockets {
       if (opened.ok) return void this.#sockets.set(frames, opened.value)
       this.isOpen = false
       const fields = { op: "openClaimSocket", error: opened.error.message, frames, interface: link.name }
-      if (frames === "heartbeat") log.error("failed to open the socket for heartbeats between speakers", fields)
+      if (frames === this.#heartbeats) log.error("failed to open the socket for heartbeats between speakers", fields)
       else log.error("failed to open a socket for detecting address conflicts", fields)
     }
     const onClaim = (claim: ReturnType<typeof decodeArpClaim | typeof decodeNdpClaim>) => {
@@ -51,7 +60,7 @@ export class LivenessSockets {
       } else if (isGroupMac(claim.value.mac)) handlers.onDrop?.("group-claim")
       else handlers.onClaim({ ...claim.value, mac: formatMac(claim.value.mac) })
     }
-    if (handlers.onHeartbeat) open("heartbeat", handlers.onHeartbeat)
+    if (handlers.onHeartbeat) open(this.#heartbeats, handlers.onHeartbeat)
     if (arp) open("arp-claim", (bytes) => onClaim(decodeArpClaim(bytes)))
     if (ndp) open("neighbor-advertisement", (bytes) => onClaim(decodeNdpClaim(bytes)))
     this.#sockets.get("neighbor-advertisement")?.joinGroup(toMulticastMac(allNodesMulticast))
@@ -59,7 +68,7 @@ export class LivenessSockets {
 
   /** Sends a heartbeat frame. A frame that cannot be sent counts as lost. */
   sendHeartbeat(frame: Uint8Array): void {
-    this.#sockets.get("heartbeat")?.send(frame)
+    this.#sockets.get(this.#heartbeats)?.send(frame, this.#heartbeats === "heartbeat" ? undefined : "direct")
   }
 
   /**

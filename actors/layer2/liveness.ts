@@ -335,10 +335,10 @@ class LivenessState implements SegmentEnvironment {
     this.#countWithin(reason === "unauthenticated-heartbeat" ? routineReportMs : urgentReportMs)
   }
 
-  #openSockets(desired: LivenessDesiredState): void {
+  #openSockets({ link, arp, ndp, desired: { bypassesTc } }: LivenessDesiredState): void {
     const { environment, log } = this.#context
     this.#sockets?.close()
-    this.#sockets = new LivenessSockets(desired, environment.packets, log, {
+    this.#sockets = new LivenessSockets({ link, arp, ndp, bypassesTc }, environment.packets, log, {
       // Handle received ARP and NDP announcements (claims) and heartbeats directly, bypassing the actor's message queue.
       onClaim: (claim) => this.#runSupervised(() => this.#onClaim(claim)),
       onHeartbeat: (frame) => this.#runSupervised(() => this.#onHeartbeat(frame)),

@@ -180,6 +180,7 @@ function classifyFrame(frame: Uint8Array): Envelope {
     "router-advertisement": icmpv6 === 134,
     dhcp: etherType === 0x0800 && frame.length >= 42 && frame[23] === 17 && [67, 68].includes(view.getUint16(36)),
     heartbeat: etherType === 0x88b5,
+    "heartbeat-tap": etherType === 0x88b5,
     bfd: isBfd,
     // A packet socket that captures TCP connections receives no frames in the simulator.
     // The simulator passes TCP data directly between the two ends, without building Ethernet frames.

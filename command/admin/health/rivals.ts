@@ -58,8 +58,11 @@ export function findRivals(objects: readonly JsonObject[]): readonly (Rival & { 
   })
 }
 
-/** Reads Cilium's pools, and its settings if it has any. What the user may not list is left out. */
-export async function readCilium(cluster: Pick<ApiClient, "request">): Promise<readonly JsonObject[]> {
+/** Reads Cilium's pools, and its settings if it has any or `isInstalled`. What the user may not list is left out. */
+export async function readCilium(
+  cluster: Pick<ApiClient, "request">,
+  isInstalled = false,
+): Promise<readonly JsonObject[]> {
   const pools = await listAllowed(
     cluster,
     ["v2", "v2alpha1"].map((version) =>
@@ -70,7 +73,7 @@ export async function readCilium(cluster: Pick<ApiClient, "request">): Promise<r
     ...defineCollection("v1", "configmaps", "ConfigMap"),
     fieldSelector: "metadata.name=cilium-config",
   }
-  return pools.length === 0 ? [] : [...pools, ...(await listAllowed(cluster, [settings]))]
+  return pools.length === 0 && !isInstalled ? [] : [...pools, ...(await listAllowed(cluster, [settings]))]
 }
 
 /** Reads the signs that are not among the Nodes. */

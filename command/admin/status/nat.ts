@@ -42,6 +42,8 @@ function listLimits({ node, nat }: SpeakerStatus): readonly { node: string; text
   ].flatMap((text) => (text ? { node, text } : []))
 }
 
+const fencing = ". Only fencing (--set controller.deadNodes=fence) removes them within seconds"
+
 /** Says whose Pods are avoided, and on which nodes a rule that is turned on cannot work. */
 export function listNatNotes(statuses: readonly SpeakerStatus[]): readonly string[] {
   const avoided = new Set(statuses.flatMap(({ nat }) => nat?.avoidance.nodes ?? []))
@@ -53,9 +55,9 @@ export function listNatNotes(statuses: readonly SpeakerStatus[]): readonly strin
   const gaps = statuses.flatMap(({ node, nat }) =>
     (["avoidance", "ping"] as const).flatMap((part) => {
       const problem = nat?.[part].problem
-      return problem === undefined || problem.rule === "off"
-        ? []
-        : { node, text: `${effects[part]} because ${describeNatProblem(problem)}` }
+      if (problem === undefined || problem.rule === "off") return []
+      const cure = part === "avoidance" && ["ipvs", "bypassed"].includes(problem.rule) ? fencing : ""
+      return { node, text: `${effects[part]} because ${describeNatProblem(problem)}${cure}` }
     }),
   )
   return [

@@ -31,6 +31,7 @@ import { readCilium } from "../../admin/health/rivals.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { scopeCommand } from "../../admin/connect/scope.ts"
 import { listInstallNamespaces } from "../../admin/connect/troupe-namespace.ts"
+import { checkDataPlane } from "../check/data-plane.ts"
 import { checkUpgrade, listNoteCollections } from "../check/upgrade.ts"
 import { describeCheck } from "../check/text.ts"
 import { listArchivedCollections } from "../collect/collections.ts"
@@ -69,15 +70,16 @@ const created = [
 export function runCheckCommand(options: CheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const { troupeNamespace: installNamespace } = options
-    const [version, common, denied, installations, cilium] = await Promise.all([
+    const [version, common, denied, installations] = await Promise.all([
       cluster.request({ verb: "get", path: "/version", resource: "version" }),
       requireAll(cluster, wanted),
       Promise.all(created.map(([group, resource]) => isDenied(cluster, group, resource))),
       listInstallNamespaces(cluster),
-      readCilium(cluster),
     ])
     if (!version.ok) throw new UserError(version.error.message)
     refuseUnclear(common, installNamespace)
+    const hasCilium = common.some((one) => one.kind === "DaemonSet" && getName(one) === "cilium")
+    const cilium = await readCilium(cluster, hasCilium)
     const installed = detectInstallation(common, installNamespace)
     const { objects = [], gaps = [] } =
       installed?.isTroupe === false ? await readMetallb(cluster, installed, common) : {}
@@ -96,7 +98,7 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
     )
     const admission = await checkAdmission(cluster, [...common, ...objects], installNamespace, installed)
     const upgrade = installed?.isTroupe ? await readUpgrade(cluster, installed) : []
-    const own = [...upgrade, ...admission]
+    const own = [...upgrade, ...admission, ...checkDataPlane([...common, ...cilium], installNamespace)]
     const found = checkMigration([...trusted, ...objects, ...cilium], installNamespace, release, [...general, ...gaps])
 
     const check = omitUndefined<MigrationCheck>({

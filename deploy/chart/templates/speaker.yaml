@@ -86,6 +86,9 @@ spec:
             {{- if not $speaker.layer2.liveness }}
             - --layer2-liveness=false
             {{- end }}
+            {{- if $speaker.layer2.bypassTc }}
+            - --heartbeats-bypass-tc
+            {{- end }}
             {{- if ne $speaker.layer2.conflicts "defend" }}
             - --layer2-conflicts={{ $speaker.layer2.conflicts }}
             {{- end }}

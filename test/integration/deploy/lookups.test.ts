@@ -58,13 +58,22 @@ test("the notes name what is ignored, and a kube-proxy that answers ARP itself, 
     controller: { image: { repository: "quay.io/metallb/controller" } },
   })
   const lines = text.trim().split("\n")
-  t.deepEqual(lines.slice(-4), [
+  t.deepEqual(lines.slice(-5, -1), [
     "Ignored: frrk8s. The speakers have BGP built in, and do not need frr-k8s.",
     "Ignored: speaker.bgpDebounceTimeout. It applies only with speaker.frr.enabled.",
     "Ignored: MetalLB's image repository. The image is Troupe's.",
     "WARNING: kube-proxy runs in IPVS mode without ipvs.strictARP: every node answers for every address. Set strictARP: true.",
   ])
+  t.regex(lines.at(-1) ?? "", /--set controller\.deadNodes=fence/)
   t.true(lines.length <= 18, text)
+})
+
+test("the notes name the values that Cilium calls for, until they are set", async (t) => {
+  const settings = { "kube-proxy-replacement": "true", "enable-host-firewall": "true" }
+  const server = await cluster(t, [configMap("cilium-config", "kube-system", settings)])
+  const listOptions = async (values: JsonObject) => [...((await notes(server, values)).text.match(/--set \S+/g) ?? [])]
+  t.deepEqual(await listOptions({}), ["--set controller.deadNodes=fence", "--set speaker.layer2.bypassTc=true"])
+  t.deepEqual(await listOptions({ controller: { deadNodes: "fence" }, speaker: { layer2: { bypassTc: true } } }), [])
 })
 
 test("keys without effect are accepted, and the notes name them", async (t) => {

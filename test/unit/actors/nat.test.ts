@@ -238,6 +238,7 @@ test("where the rules cannot work, nothing is written and the status says why", 
     notes.push(await it.readNotes())
   }
   const opening = "n1: the Pods of a dead node are not avoided because the"
+  const cure = "Only fencing (--set controller.deadNodes=fence) removes them within seconds"
   t.deepEqual(notes, [
     [
       `${opening} speaker lacks the capability NET_ADMIN`,
@@ -245,9 +246,9 @@ test("where the rules cannot work, nothing is written and the status says why", 
     ],
     [],
     [
-      "n1: the Pods of a dead node are not avoided because kube-proxy runs in IPVS mode",
+      `n1: the Pods of a dead node are not avoided because kube-proxy runs in IPVS mode. ${cure}`,
       "n1: addresses do not answer ping because kube-proxy runs in IPVS mode",
     ],
-    [`${opening} interface cilium_host shows a data plane that handles Services outside netfilter`],
+    [`${opening} interface cilium_host shows a data plane that handles Services outside netfilter. ${cure}`],
   ])
 })

@@ -180,6 +180,7 @@ const speaker: readonly Row[] = [
     withGossip,
   ],
   ["--detection-time=300ms", { "/speaker.livenessConfig.detectionMs": 300 }],
+  ["--heartbeats-bypass-tc", { "/speaker.livenessConfig.bypassesTc": true }],
   ["--restart-time=10s", { "/speaker.livenessConfig.restartMs": 10_000 }],
   ["--assume-restart", { "shutdown.isRestart": true, "remove-table": undefined }, withDraining],
   ["--connection-draining", { [`${draining}.tableName`]: "troupe" }, withGossip],

@@ -14,11 +14,16 @@ export const checkRivalsFirst = (objects: readonly JsonObject[], loadBalancerCla
     ),
   )
 
+/** Returns kube-proxy's configuration, if the cluster keeps it where kubeadm does. */
+export function readKubeProxy(objects: readonly JsonObject[]): JsonObject {
+  const proxy = indexByKind(objects)("ConfigMap").find(({ metadata }) => metadata?.name === "kube-proxy")
+  return parseYamlObject(proxy?.data?.["config.conf"] ?? "")
+}
+
 /** Finds environments in which layer 2 mode cannot work. */
 export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const listKind = indexByKind(objects)
-  const proxy = listKind("ConfigMap").find((configMap) => configMap.metadata?.name === "kube-proxy")
-  const configuration = parseYamlObject(proxy?.data?.["config.conf"] ?? "")
+  const configuration = readKubeProxy(objects)
   if (configuration["mode"] === "ipvs" && getObjectAt(configuration, "ipvs")["strictARP"] !== true)
     yield createMigrationFinding(
       "first",

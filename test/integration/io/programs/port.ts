@@ -8,7 +8,7 @@ export type PortCommand =
   | { readonly kind: "interfaces" }
   | { readonly kind: "watch" }
   | { readonly kind: "open"; readonly at: PacketSocketFilter }
-  | { readonly kind: "send"; readonly hex: string }
+  | { readonly kind: "send"; readonly hex: string; readonly mode?: "direct" }
   | { readonly kind: "join"; readonly hex: string }
   | { readonly kind: "leave"; readonly hex: string }
   | { readonly kind: "close" }
@@ -36,7 +36,7 @@ function perform(command: PortCommand): void {
       return void print({ kind: "opened", ...(opened.ok ? { ok: true } : opened) })
     }
     case "send":
-      return void print({ kind: "sent", outcome: socket?.send(Buffer.from(command.hex, "hex")) })
+      return void print({ kind: "sent", outcome: socket?.send(Buffer.from(command.hex, "hex"), command.mode) })
     case "join":
       return void print({ kind: "joined", outcome: socket?.joinGroup(Buffer.from(command.hex, "hex")) })
     case "leave":
