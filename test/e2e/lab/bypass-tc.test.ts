@@ -27,7 +27,7 @@ test("with --heartbeats-bypass-tc, heartbeats pass a firewall in tc", async (t) 
   const standby = layout.nodes.find(({ name }) => name !== leader)?.name ?? ""
 
   async function readReport() {
-    const { liveness } = await fetchSpeakerStatus(getDebugSocketPath(layout, standby))
+    const { liveness } = (await fetchSpeakerStatus(getDebugSocketPath(layout, standby))) ?? {}
     return liveness?.state === "on" ? liveness.report : undefined
   }
 
