@@ -8,7 +8,8 @@
 //   npm run nightly [-- STAGE…] long runs; all stages, or those named
 //   npm test -- PATH… [FLAG…]   only these files or directories; flags go to ava
 import { randomInt } from "node:crypto"
-import { counts, env, failures, printSummary, runAva, settings } from "./run.ts"
+import { printReport } from "./report.ts"
+import { env, report, runAva, writeReport } from "./run.ts"
 import {
   allCores,
   changedStages,
@@ -33,19 +34,20 @@ if (args[0] === "--nightly") {
   console.log(`TROUPE_TEST_SEED=${env["TROUPE_TEST_SEED"]}`)
 }
 
-const stages = Object.entries(selectStages())
-settings.hasSeveralStages = stages.length > 1
-for (const [name, runStage] of stages) {
+for (const [name, runStage] of Object.entries(selectStages())) {
   const startMs = performance.now()
-  const failedBefore = counts.failed
+  const failedBefore = report.failed
   console.log(`== ${name}`)
   const isOk = await runStage()
-  if (!isOk) failures.push(`${name} failed.`)
-  if (!isOk && counts.failed === failedBefore) counts.failed++
-  console.log(`== ${name}: ${Math.round((performance.now() - startMs) / 1000)} s\n`)
+  if (!isOk) report.failures.push(`${name} failed.`)
+  if (!isOk && report.failed === failedBefore) report.failed++
+  const time = `${name}: ${Math.round((performance.now() - startMs) / 1000)} s`
+  report.stageTimes.push(time)
+  console.log(`== ${time}\n`)
 }
-printSummary(args.length === 0 ? moreTests : undefined)
-process.exitCode = counts.failed === 0 ? 0 : 1
+printReport(report, args.length === 0 ? moreTests : undefined)
+writeReport(report)
+process.exitCode = report.failed === 0 ? 0 : 1
 
 function selectStages(): Stages {
   if (args.length === 0) return quickStages

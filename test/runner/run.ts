@@ -1,26 +1,26 @@
 // Runs programs and ava for the stages, and counts their results.
 import { spawn } from "node:child_process"
-import { readdirSync } from "node:fs"
+import { mkdtempDisposableSync, readdirSync } from "node:fs"
+import { tmpdir } from "node:os"
 import path from "node:path"
 import { createInterface } from "node:readline"
+import { addReport, claimReportFile, createReport } from "./report.ts"
 
 type OnLine = (line: string) => void
+
+export const writeReport = claimReportFile()
 
 /** The environment of all programs. A stage may add to it for the later ones. */
 export const env = { ...process.env }
 // Every test file is a process. The cache saves each from stripping types again, but it makes coverage imprecise.
 if (!env["NODE_V8_COVERAGE"]) env["NODE_COMPILE_CACHE"] ??= path.resolve("node_modules/.cache/compile")
 
-export const settings = { hasSeveralStages: false }
-export const counts = { passed: 0, failed: 0, skipped: 0 }
-export const failures: string[] = []
-const skipsByReason = new Map<string, number>()
-const fileTimes: { readonly file: string; readonly seconds: number }[] = []
+export const report = createReport()
 
 /** Runs a program that counts as one test. */
 export async function runScript(...nodeArgs: readonly string[]): Promise<boolean> {
-  const isOk = await runNode(nodeArgs, console.log)
-  if (isOk) counts.passed++
+  const isOk = await runNode(nodeArgs)
+  if (isOk) report.passed++
   return isOk
 }
 
@@ -28,10 +28,10 @@ export const runNode = (nodeArgs: readonly string[], onLine?: OnLine, moreEnv?: 
   run(process.execPath, nodeArgs, onLine, moreEnv)
 
 /** Runs a program and passes each line of its output to `onLine`. Resolves to true if it exits with 0. */
-export async function run(
+async function run(
   program: string,
   programArgs: readonly string[],
-  onLine: OnLine = printAndCount,
+  onLine: OnLine = console.log,
   moreEnv: NodeJS.ProcessEnv = {},
 ): Promise<boolean> {
   const child = spawn(program, programArgs, { stdio: ["ignore", "pipe", "pipe"], env: { ...env, ...moreEnv } })
@@ -47,27 +47,36 @@ export async function run(
   return code === 0
 }
 
+/** Runs a program that writes a report, and adds that to this run's. */
+export async function runReporting(
+  program: string,
+  programArgs: readonly string[],
+  onLine?: OnLine,
+  moreEnv?: NodeJS.ProcessEnv,
+): Promise<boolean> {
+  using folder = mkdtempDisposableSync(path.join(tmpdir(), "troupe-report-"))
+  const file = path.join(folder.path, "report.json")
+  const isOk = await run(program, programArgs, onLine, { ...moreEnv, TROUPE_TEST_REPORT: file })
+  addReport(report, file)
+  return isOk
+}
+
 export async function runAva(avaArgs: readonly string[], moreEnv?: NodeJS.ProcessEnv): Promise<boolean> {
   const files = avaArgs.flatMap(listTestFiles)
   const total = files.length
   if (env["NODE_COMPILE_CACHE"] && total > 20) await runNode(["test/runner/fill-cache.ts", ...files])
   let finished = 0
-  let report: string[] | undefined
   const onLine: OnLine = (line) => {
-    // ava explains its failures after this rule.
-    if (line.trim() === "─") report ??= []
-    else if (line.trim() !== "") report?.push(line)
+    // Both notices are about `observeRun`. ava's version is pinned, and a test of the runner fails if that hook changes.
+    if (/⚠ (Experiments are enabled|Using configuration from)/.test(line)) return
     // test/support/file-time.ts writes this line.
     const [, file, seconds] = /^finished (\S+) in ([\d.]+) s$/.exec(line) ?? []
-    if (file === undefined) return printAndCount(line)
-    fileTimes.push({ file, seconds: Number(seconds) })
+    if (file === undefined) return console.log(line)
+    report.fileTimes.push({ file, seconds: Number(seconds) })
     console.log(`[${++finished}/${Math.max(total, finished)}] ${line}`)
   }
-  const isOk = await runNode(["test/runner/ava.ts", "--no-color", ...avaArgs], onLine, moreEnv)
-  // In a long run, the reasons are far above the summary, and a CI system may keep only the end of a log.
-  const isLongRun = total > 1 || settings.hasSeveralStages
-  if (!isOk && isLongRun) failures.push(...(report ?? []).slice(0, 25).map((line) => line.slice(0, 160)))
-  return isOk
+  const ava = ["test/runner/ava.ts", "--config=test/runner/ava.config.mjs", "--no-color"]
+  return runReporting(process.execPath, [...ava, ...avaArgs], onLine, moreEnv)
 }
 
 export function listTestFiles(location: string): string[] {
@@ -76,30 +85,4 @@ export function listTestFiles(location: string): string[] {
   } catch {
     return location.endsWith(".test.ts") ? [location] : []
   }
-}
-
-function printAndCount(line: string): void {
-  console.log(line)
-  if (/^\s+✔ /.test(line)) counts.passed++
-  else if (/^\s+✘ /.test(line)) failures.push(line)
-  else if (/^\s+- \[(skip|todo)\]/.test(line)) {
-    const reason = /\(((?:needs|this kernel) .*)\)$/.exec(line)?.[1] ?? "see above"
-    skipsByReason.set(reason, (skipsByReason.get(reason) ?? 0) + 1)
-    counts.skipped++
-  }
-  const failed =
-    /^\s+(\d+) ((?:test|hook)s? failed|tests? remained pending|uncaught exception|unhandled rejection)/.exec(line)
-  if (failed) counts.failed += Number(failed[1])
-}
-
-export function printSummary(hint: string | undefined): void {
-  if (fileTimes.length > 20) {
-    console.log("Slowest files:")
-    const slowest = fileTimes.sort((a, b) => b.seconds - a.seconds).slice(0, 10)
-    for (const { file, seconds } of slowest) console.log(`${seconds.toFixed(0).padStart(6)} s  ${file}`)
-  }
-  for (const [reason, count] of skipsByReason) console.log(`Skipped ${count}: ${reason}`)
-  for (const line of failures) console.log(line)
-  if (hint !== undefined) console.log(hint)
-  console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`)
 }

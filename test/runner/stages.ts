@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { availableParallelism, tmpdir } from "node:os"
 import path from "node:path"
-import { env, failures, listTestFiles, run, runAva, runNode, runScript } from "./run.ts"
+import { env, listTestFiles, report, runAva, runNode, runReporting, runScript } from "./run.ts"
 
 /** By name, in their order. Each resolves to true if it has passed. */
 export type Stages = Readonly<Record<string, () => Promise<boolean>>>
@@ -211,7 +211,7 @@ async function runProperties(): Promise<boolean> {
     const files = round === 0 ? all : properties
     const seed = String((Number(env["TROUPE_TEST_SEED"]) * 5 + round) % 2 ** 31)
     if (await runAva([...files, allCores], { TROUPE_TEST_SEED: seed })) continue
-    failures.push(`To repeat it: TROUPE_TEST_NIGHTLY=1 TROUPE_TEST_SEED=${seed} npm test -- FILE`)
+    report.failures.push(`To repeat it: TROUPE_TEST_NIGHTLY=1 TROUPE_TEST_SEED=${seed} npm test -- FILE`)
     return false
   }
   return true
@@ -220,7 +220,7 @@ async function runProperties(): Promise<boolean> {
 /** Runs the tests that have a real peer with the peers of Debian's testing suite. */
 async function runWithNewestPeers(): Promise<boolean> {
   const withPeers = (...testArgs: readonly string[]) =>
-    run("test/newest/with-peers.sh", [process.execPath, "test/runner/main.ts", ...testArgs])
+    runReporting("test/newest/with-peers.sh", [process.execPath, "test/runner/main.ts", ...testArgs])
   const results = [
     await withPeers(...peerTests, threeFiles),
     await withPeers("test/e2e/cluster/cluster.test.ts"),

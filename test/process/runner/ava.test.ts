@@ -51,3 +51,35 @@ test.serial("a file that outlives its last test is ended, and so are its program
   t.regex(stdout, /test\.js did not finish within 2 minutes of its last test/)
   await eventually(t, (t) => t.is(readLog(), "ended"))
 })
+
+test.serial("the report counts ava's events, whatever a test prints, and the gate refuses a skip", (t) => {
+  const cwd = temporaryDirectory()
+  fs.mkdirSync(`${cwd}/node_modules`)
+  fs.symlinkSync(path.resolve("node_modules/ava"), `${cwd}/node_modules/ava`)
+  fs.writeFileSync(`${cwd}/package.json`, JSON.stringify({ type: "module" }))
+  const config = JSON.stringify(path.resolve("test/runner/ava.config.mjs"))
+  fs.writeFileSync(
+    `${cwd}/ava.config.js`,
+    `import all from ${config}; export default { ...all, files: ["*.test.js"], extensions: ["js"], require: [] }`,
+  )
+  const write = (name: string, body: string) =>
+    fs.writeFileSync(`${cwd}/${name}.test.js`, `import test from "ava"\n${body}`)
+  write(
+    "a",
+    `test("passes", (t) => { console.log("  ✔ another"); t.is(process.env.TROUPE_TEST_REPORT, undefined) })
+    test("fails", (t) => t.is("mine", "yours"))
+    test.skip("allowed (this kernel has no VRF devices)", () => {})
+    test.skip("refused (needs bird)", () => {})`,
+  )
+  write("b", `test.before(() => { throw new Error("no lab") }); test("never runs", (t) => t.pass())`)
+  const env = { ...childEnvironment, TROUPE_TEST_REPORT: `${cwd}/1.json` }
+  const run = (file: string, ...args: readonly string[]) =>
+    spawnSync(process.execPath, [path.resolve("test/runner", file), ...args], { cwd, env, encoding: "utf8" })
+
+  t.is(run("ava.ts").status, 1)
+  const { status, stdout } = run("totals.ts", cwd, "1", "5", "npm ci", "1", "9", "npm test")
+  t.is(status, 1)
+  for (const part of [/a\.test\.js:3 › fails\n.*'mine'/, /no lab/, /Failed: npm ci/, /Must not be skipped: refused/])
+    t.regex(stdout, part)
+  t.regex(stdout, /^1 passed, 4 failed, 1 skipped\n$/m)
+})
