@@ -41,8 +41,14 @@ async function start(
 ): Promise<Program> {
   const speaker = wire.start(new URL("./programs/speaker.ts", import.meta.url), JSON.stringify(more))
   table(speaker, entries)
-  await responders(speaker)
+  await loaded(speaker)
   return speaker
+}
+
+/** Waits until a new thread has loaded, which takes as long as the machine needs. The limit of `line` is for events. */
+async function loaded(speaker: Program): Promise<void> {
+  await until(() => (speaker.lines as Line[]).some(({ msg }) => msg === "created ARP responder for interface"))
+  await responders(speaker)
 }
 
 async function responders(speaker: Program): Promise<void> {
@@ -255,7 +261,7 @@ live("a terminated thread restarts with its table and leaks no descriptor", asyn
   for (let i = 0; i < 3; i++) {
     speaker.lines.length = 0
     send(speaker, { kind: "kill", path: "/speaker/layer2" })
-    await responders(speaker)
+    await loaded(speaker)
     t.true(await until(() => answered()))
   }
   t.is((await tree(speaker)).descriptors, descriptors)
