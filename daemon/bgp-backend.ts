@@ -2,7 +2,7 @@ import { hostname } from "node:os"
 import path from "node:path"
 import type { Log } from "../common/log.ts"
 import type { SpeakerFlags } from "./flags/daemon.ts"
-import { frrActor } from "../actors/frr/frr.ts"
+import { type FrrActorConfig, frrActor } from "../actors/frr/frr.ts"
 import type { BgpCommand } from "../actors/session/messages.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
 import type { FrrHost } from "../config/frr-host.ts"
@@ -57,12 +57,13 @@ export function selectBgpBackend(type = "native", flags: SpeakerFlags, ownNamesp
 
 /** Runs the FRR actor on the main thread, because its work is not time-critical. */
 export const createFrrEntry = (
-  host: FrrHost,
+  { host, ...rest }: FrrActorConfig,
   takenOver: Promise<unknown> = Promise.resolve(),
 ): ThreadEntry<BgpCommand> => ({
   kind: "inline",
   actor: frrActor as unknown as Actor<unknown, unknown, BgpCommand>,
   config: {
+    ...rest,
     host: {
       desire: (configuration) => void takenOver.then(() => host.desire(configuration)),
       follow: (changed) => host.follow(changed),

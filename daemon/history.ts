@@ -31,6 +31,8 @@ export interface DaemonHistory {
   readonly recordShutdown: () => Promise<void>
 }
 
+export const hasHistory = (flags: DaemonContext["flags"]): boolean => flags.number("history-entries") > 0
+
 interface Self {
   readonly component: "controller" | "speaker"
   /** The node name for a speaker, or the Pod name for a controller. */
@@ -49,7 +51,7 @@ export function startHistory(
 ): DaemonHistory {
   const maxEntries = flags.number("history-entries")
   if (maxEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${maxEntries}`)
-  if (maxEntries === 0) {
+  if (!hasHistory(flags)) {
     const handler: HttpHandler = ({ path }) =>
       path === "/debug/history" ? textResponse("the event history is disabled by --history-entries=0", 404) : undefined
     return {
@@ -153,5 +155,6 @@ function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { rea
     waitMs: waitSeconds * 1000,
     sinceMs: since !== undefined ? Number(since) : undefined,
     after,
+    hasState: query.has("state") || undefined,
   })
 }

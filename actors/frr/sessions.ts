@@ -97,7 +97,7 @@ export function buildFrrSessionReports(
 }
 
 /** Returns the distinct prefixes in the peer's address families. */
-function listPeerPrefixes({ session, routes }: DesiredBgpPeer): readonly string[] {
+export function listPeerPrefixes({ session, routes }: DesiredBgpPeer): readonly string[] {
   const families = listSessionFamilies(session)
   const all = new Set(routes.flatMap(({ prefixes }) => prefixes))
   return [...all].filter((prefix) => families.includes(getPrefixFamily(prefix)))

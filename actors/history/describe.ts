@@ -1,5 +1,5 @@
 import { toSingleLine } from "../../common/plain-text.ts"
-import type { HistoryEntry } from "./entry.ts"
+import { type HistoryEntry, listItems } from "./entry.ts"
 import type { SourcedHistoryEntry } from "./merge.ts"
 
 /** Returns the display name of an entry's source: the node name, or `controller`. */
@@ -101,5 +101,32 @@ function describeAction(entry: HistoryEntry, daemonName: string): string {
       return `${daemonName} no longer avoids the Pods of ${entry.node}`
     case "actor-crashed":
       return `${daemonName} restarts its actor ${entry.actor}, which crashed`
+    case "recording-started":
+      return `${daemonName} begins to record what it announces`
+    case "recording-ended":
+      return `${daemonName} no longer records what it announces`
+    case "answers-started":
+      return `${daemonName} answers ARP or NDP for ${formatItems(entry)}${entry.owner ? ` with the MAC of ${entry.owner}` : ""}`
+    case "answers-ended":
+      return `${daemonName} no longer answers for ${formatItems(entry)}${entry.owner ? ` with the MAC of ${entry.owner}` : ""}`
+    case "prefixes-sent":
+      return `${daemonName} sends ${formatItems(entry)} to ${entry.peer}`
+    case "prefixes-withdrawn":
+      return `${daemonName} no longer advertises ${formatItems(entry)} to ${entry.peer}`
+    case "link-down":
+      return `${daemonName} loses its link to the other nodes`
+    case "link-up":
+      return `${daemonName} has its link to the other nodes again`
+    case "alive":
+      return `${daemonName} is running`
   }
+}
+
+const maxNamedItems = 4
+
+function formatItems(entry: HistoryEntry): string {
+  const items = listItems(entry)
+  return items.length > maxNamedItems
+    ? `${items.length} ${"ips" in entry ? "addresses" : "prefixes"}`
+    : items.join(", ")
 }

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
 import { setLruEntry } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type HistoryEntry, parseHistoryEntry, mentionsAny } from "./entry.ts"
+import { type HistoryEntry, isStateEntry, parseHistoryEntry, selectMentions } from "./entry.ts"
 import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
+import { RecordedState } from "./recorded-state.ts"
 
 /** Returns the size limit of a history of up to `maxEntries` entries. The budget is 400 characters per entry. */
 export const computeBudgetChars = (maxEntries: number): number => maxEntries * 400
@@ -26,6 +27,13 @@ export class HistoryBuffer {
    * These events are kept even when the event history is full.
    */
   readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
+  /** What the speaker does now, by all entries. */
+  readonly state = new RecordedState()
+  /** The same by the dropped entries. The changes that are kept start from there. */
+  readonly #base = new RecordedState()
+  /** Readers sort by time, so no change of state gets an earlier one than this. */
+  #stateMs = 0
+  #baseMs = 0
 
   /** Creates a history buffer and fills it with `lines`, the JSON lines that the daemon saved before its restart. */
   constructor(maxEntries: number, instanceId: string, lines: readonly string[] = []) {
@@ -34,11 +42,17 @@ export class HistoryBuffer {
     // Remove duplicate lines. Rotating the history file copies some entries, such as ongoing announcements, to the new
     // file.
     const entries = [...new Set(lines)].flatMap((line) => parseLine(line) ?? [])
-    for (const entry of entries.toSorted((a, b) => a.atMs - b.atMs)) this.add(entry)
+    entries.sort((a, b) => a.atMs - b.atMs)
+    for (const [i, entry] of entries.entries())
+      if (entry.type !== "alive" || (entries[i + 1]?.type ?? "started") === "started") this.add(entry)
   }
 
   /** Adds a history entry and returns its JSON line, or undefined if it only repeats state that is already recorded. */
-  add(entry: HistoryEntry): string | undefined {
+  add(given: HistoryEntry): string | undefined {
+    if (!this.state.apply(given)) return undefined
+    const entry = isStateEntry(given) ? { ...given, atMs: Math.max(given.atMs, this.#stateMs) } : given
+    if (isStateEntry(entry) || entry.type === "started") this.#stateMs = entry.atMs
+
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
@@ -63,7 +77,7 @@ export class HistoryBuffer {
   }
 
   /** Returns the history entries that match a query as JSON lines, oldest first, with the cursor for the next query. */
-  read({ subjects, sinceMs = 0, after }: HistoryQuery): HistoryPage {
+  read({ subjects, sinceMs = 0, after, hasState }: HistoryQuery): HistoryPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
     // Resume at the position where the previous page of events ended, unless the daemon has restarted since then.
@@ -71,17 +85,19 @@ export class HistoryBuffer {
     // A daemon restart renumbers the event history, so an older pagination cursor resumes by timestamp instead.
     const laterThanMs =
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
-    const isWanted = (line: string, at: number): boolean =>
-      at > laterThanMs && (subjects.length === 0 || lineMentionsAny(line, subjects))
+    const select = (line: string, at: number): string | readonly [] =>
+      at > laterThanMs || (hasState && after === undefined && concernsState(line)) ? selectLine(line, subjects) : []
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
-      .flatMap((active) => (isWanted(active.line, active.atMs) ? [active.line] : []))
+      .flatMap((active) => select(active.line, active.atMs))
     const first = Math.max(0, from - this.#dropped)
-    const lines = this.#lines.slice(first).filter((line, i) => isWanted(line, this.#atMs[first + i] ?? 0))
+    const lines = this.#lines.slice(first).flatMap((line, i) => select(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
+    const baseMs = this.#baseMs
+    const base = from < this.#dropped && (hasState || baseMs > laterThanMs) ? this.#base.repeat(baseMs) : []
     return omitUndefined({
-      lines: [...olderActive, ...lines],
+      lines: [...olderActive, ...base.flatMap((entry) => selectLine(JSON.stringify(entry), subjects)), ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
       oldestMs,
       completeSinceMs: this.#dropped > 0 ? oldestMs : undefined,
@@ -96,6 +112,12 @@ export class HistoryBuffer {
     return [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
   }
 
+  /** Returns the lines from which a new file tells the speaker's state. */
+  repeatState(nowMs: number): readonly string[] {
+    this.#stateMs = Math.max(this.#stateMs, nowMs)
+    return this.state.repeat(this.#stateMs).map((entry) => JSON.stringify(entry))
+  }
+
   get counts(): Omit<HistoryMetrics, "lost"> {
     return {
       entries: this.#lines.length,
@@ -105,7 +127,11 @@ export class HistoryBuffer {
   }
 
   #drop(count: number): void {
-    for (const line of this.#lines.splice(0, count)) this.#characters -= line.length
+    for (const line of this.#lines.splice(0, count)) {
+      this.#characters -= line.length
+      const entry = concernsState(line) ? parseLine(line) : undefined
+      if (entry !== undefined && this.#base.apply(entry)) this.#baseMs = entry.atMs
+    }
     this.#atMs.splice(0, count)
     this.#dropped += count
   }
@@ -120,9 +146,16 @@ function parseLine(line: string): HistoryEntry | undefined {
   }
 }
 
-/** Returns true if the entry in a JSON line mentions one of the names. The substring test avoids parsing most lines. */
-const lineMentionsAny = (line: string, names: readonly string[]): boolean =>
-  names.some((name) => line.includes(name)) && mentionsAny(JSON.parse(line) as HistoryEntry, names)
+/** Returns true if `RecordedState` needs the line. */
+const concernsState = (line: string): boolean => /"type":"(?:started"|recording-|answers-|prefixes-)/.test(line)
+
+/** Returns what a line says of these names, or all if there are none. The substring tests avoid parsing most lines. */
+function selectLine(line: string, names: readonly string[]): string | readonly [] {
+  if (names.length === 0) return line
+  if (!line.includes('"prefixes":') && !names.some((name) => line.includes(name))) return []
+  const selected = selectMentions(JSON.parse(line) as HistoryEntry, names)
+  return selected === undefined ? [] : JSON.stringify(selected)
+}
 
 /**
  * Returns a key for the state that a history entry describes, such as `session router-1`. A later entry with the same key
@@ -164,6 +197,15 @@ function getSubject(entry: HistoryEntry): string | undefined {
     case "pods-avoided":
     case "avoidance-ended":
     case "actor-crashed":
+    case "recording-started":
+    case "recording-ended":
+    case "answers-started":
+    case "answers-ended":
+    case "prefixes-sent":
+    case "prefixes-withdrawn":
+    case "link-down":
+    case "link-up":
+    case "alive":
       return undefined
   }
 }

@@ -1,5 +1,7 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
+import { parseIp } from "../../protocols/ip.ts"
+import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 
 export type HistoryEntry = {
   /** The time of the event, in Unix milliseconds on the recording host's clock. */
@@ -11,6 +13,11 @@ export type HistoryEntry = {
   | Layer2HistoryEntry
   | SessionEntry
   | ConfigurationEntry
+  | StateEntry
+  /** The link of the gossip address has gone down, or is back. */
+  | { readonly type: "link-down" | "link-up" }
+  /** The speaker was running. Only the last one before a start is kept. */
+  | { readonly type: "alive" }
   /** The machine of `node` has stopped responding to this speaker, or responds again. */
   | { readonly type: "node-silent" | "node-responds"; readonly node: string }
   /** This node has begun or ceased to keep new connections from the Pods of `node`. */
@@ -21,6 +28,30 @@ export type HistoryEntry = {
   | { readonly type: "started"; readonly version: string }
   /** The process shut down gracefully. */
   | { readonly type: "stopped" }
+)
+
+/** A change of what a speaker does for clients. The other entries are events, which say why. */
+export type StateEntry = {
+  readonly atMs: number
+  readonly reason?: string
+  /** Set if it only repeats the state, in place of older entries that are gone. */
+  readonly repeated?: true
+} & (
+  | {
+      /** From an empty state, the entries that follow tell all changes, until the recording or the speaker ends. */
+      readonly type: "recording-started" | "recording-ended"
+    }
+  | {
+      readonly type: "answers-started" | "answers-ended"
+      readonly ips: readonly string[]
+      /** The node whose MAC the replies have, if this one only stands in. */
+      readonly owner?: string
+    }
+  | {
+      readonly type: "prefixes-sent" | "prefixes-withdrawn"
+      readonly peer: string
+      readonly prefixes: readonly string[]
+    }
 )
 
 /** A history entry that records that the controller assigned, kept, released or refused a Service's addresses. */
@@ -77,7 +108,7 @@ type SessionEntry =
       readonly peer: string
       readonly address: string
     }
-  /** `routes` is the number of prefixes now advertised to the peer. */
+  /** `routes` is the number of prefixes now advertised to the peer. Only releases before 0.3.0 write this. */
   | { readonly type: "routes-sent"; readonly peer: string; readonly address: string; readonly routes: number }
   | { readonly type: "path-up" | "path-down"; readonly address: string }
 
@@ -117,33 +148,85 @@ const fields: Readonly<Record<HistoryEntry["type"], readonly string[]>> = {
   "pods-avoided": ["node"],
   "avoidance-ended": ["node"],
   "actor-crashed": ["actor"],
+  "recording-started": [],
+  "recording-ended": [],
+  "answers-started": ["ips"],
+  "answers-ended": ["ips"],
+  "prefixes-sent": ["peer", "prefixes"],
+  "prefixes-withdrawn": ["peer", "prefixes"],
+  "link-down": [],
+  "link-up": [],
+  alive: [],
 }
 
-const nameFields = new Set(["service", "peer", "address", "from", "to", "node", "mac"])
+const nameFields = new Set(["service", "peer", "address", "from", "to", "node", "mac", "owner"])
 const textFields = [...nameFields, "reason", "overwrittenBy", "protocol", "trigger", "actor", "version"]
 
 /** Validates parsed JSON from a file or another daemon. Returns undefined for an unknown kind of entry, and keeps unknown fields. */
 export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
   if (typeof value !== "object" || value === null) return undefined
   const entry = value as Readonly<Record<string, unknown>>
-  const { atMs, type, ips, routes = 0, deleted = true } = entry
+  const { atMs, type, ips = [], prefixes = [], routes = 0, deleted = true, repeated = true } = entry
   if (typeof type !== "string" || !Object.hasOwn(fields, type) || !Number.isFinite(atMs)) return undefined
   const isValid =
     fields[type as HistoryEntry["type"]].every((field) => Object.hasOwn(value, field)) &&
     typeof routes === "number" &&
     deleted === true &&
+    repeated === true &&
     textFields.every((name) => entry[name] === undefined || typeof entry[name] === "string") &&
-    (ips === undefined || (Array.isArray(ips) && ips.every((ip) => typeof ip === "string")))
+    [ips, prefixes].every((list) => Array.isArray(list) && list.every((item) => typeof item === "string"))
   return isValid ? (value as HistoryEntry) : undefined
 }
 
-/** Returns the addresses, Services, nodes and peers that an entry mentions. */
+export const isStateEntry = (entry: HistoryEntry): entry is StateEntry =>
+  /^(?:recording|answers|prefixes)-/.test(entry.type)
+
+/** Returns true for an entry that tells people nothing new. */
+export const isBookkeeping = (entry: HistoryEntry): boolean =>
+  "repeated" in entry || entry.type === "recording-started" || entry.type === "alive"
+
+/** Returns true for the events behind a change of the node that answers. */
+export const isLayer2Step = (entry: HistoryEntry): boolean =>
+  ["taken-over", "handed-back", "handed-over"].includes(entry.type) ||
+  ("protocol" in entry && entry.protocol === "layer2")
+
+/** Returns the addresses or prefixes of an entry. */
+export const listItems = (entry: HistoryEntry): readonly string[] =>
+  "ips" in entry ? entry.ips : "prefixes" in entry ? entry.prefixes : []
+
+/** Returns the addresses, prefixes, Services, nodes and peers that an entry mentions. */
 export const listMentionedNames = (entry: HistoryEntry): readonly string[] => [
-  ...("ips" in entry ? entry.ips : []),
+  ...listItems(entry),
   ...Object.entries(entry).flatMap(([field, value]) => (nameFields.has(field) ? String(value) : [])),
 ]
 
-/** Returns true if the entry mentions one of these names. A Service also matches without its namespace. */
-export const mentionsAny = (entry: HistoryEntry, subjects: readonly string[]): boolean =>
-  listMentionedNames(entry).some((name) => subjects.includes(name)) ||
-  ("service" in entry && subjects.includes(entry.service.slice(entry.service.indexOf("/") + 1)))
+/**
+ * Returns the entry if it mentions one of these names. A Service also matches without its namespace, and an address also its
+ * prefixes. A change of state keeps only the addresses and prefixes that match, unless its peer or owner does.
+ */
+export function selectMentions<Entry extends HistoryEntry>(
+  entry: Entry,
+  subjects: readonly string[],
+): Entry | undefined {
+  const known: HistoryEntry = entry
+  const isNamed = (name: string | undefined) => name !== undefined && subjects.includes(name)
+  if ("prefixes" in known && !isNamed(known.peer)) {
+    const prefixes = known.prefixes.filter((prefix) => isNamed(prefix) || coversAny(prefix, subjects))
+    return prefixes.length > 0 ? { ...entry, prefixes } : undefined
+  }
+  if (isStateEntry(known) && "ips" in known && !isNamed(known.owner)) {
+    const ips = known.ips.filter(isNamed)
+    return ips.length > 0 ? { ...entry, ips } : undefined
+  }
+  const shortName = "service" in known ? known.service.slice(known.service.indexOf("/") + 1) : undefined
+  return isNamed(shortName) || listMentionedNames(known).some(isNamed) ? entry : undefined
+}
+
+/** Returns true if one of the names is an address in the prefix. */
+export function coversAny(text: string, names: readonly string[]): boolean {
+  // Nearly all prefixes are single addresses, which need no parsing.
+  const [address = "", length] = text.split("/")
+  if (length === (address.includes(":") ? "128" : "32")) return names.includes(address)
+  const prefix = parsePrefix(text)
+  return prefix !== undefined && names.flatMap((name) => parseIp(name) ?? []).some((ip) => prefixContains(prefix, ip))
+}

@@ -4,11 +4,13 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { createActorRef } from "../../supervision/system.ts"
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
+import { type ActivityUpdate, answersTopic, prefixesTopic } from "./activity.ts"
 import { buildAddressEntry } from "./addresses.ts"
 import { buildAnnounceEntries } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
 import { HistoryBuffer, computeBudgetChars } from "./entry-list.ts"
 import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages.ts"
+import { maxStateItems } from "./recorded-state.ts"
 import { buildBfdEntries, buildSessionEntries } from "./sessions.ts"
 import { buildLayer2Entry } from "./layer2.ts"
 
@@ -53,7 +55,13 @@ export const historyActor: Actor<HistoryConfig, ActorRef<HistoryCommand>, Histor
   },
 }
 
-type Message = HistoryCommand | { readonly kind: "wait-expired"; readonly id: number }
+type Message =
+  | HistoryCommand
+  | ActivityUpdate
+  | { readonly kind: "wait-expired"; readonly id: number }
+  /** The thread has ended, and all that it did. */
+  | { readonly kind: "activity-ended"; readonly of: ActivityUpdate["kind"] }
+  | { readonly kind: "alive" }
 
 interface EntriesState {
   readonly config: HistoryConfig
@@ -65,26 +73,45 @@ interface EntriesState {
   /** The long-polling queries that are waiting for a new history entry. */
   readonly waiting: ReadonlyMap<number, ReadHistoryRequest>
   readonly lastQueryId: number
+  /** `over` lasts until the process ends. */
+  readonly recording: "not-yet" | "on" | "over"
+  readonly isUnplugged: boolean
 }
 
 const maxWaiting = 64
 const maxReasonLength = 300
+/** A speaker that dies is unknown from its last line on, so a quiet one writes a line this often. */
+export const aliveEveryMs = 60_000
 
 const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
   kind: "history-entries",
-  async start(config, { environment }) {
+  async start(config, context) {
     const { lines, characters } = (await config.files?.read()) ?? { lines: [], characters: 0 }
-    const entries = new HistoryBuffer(config.maxEntries, environment.random.u32().toString(36), lines)
+    const entries = new HistoryBuffer(config.maxEntries, context.environment.random.u32().toString(36), lines)
     const file = {
       fileCharacters: characters,
       rotateAtCharacters: computeRotationThreshold(config, countCharacters(entries.listActiveLines())),
     }
-    return { config, entries, sessions: [], paths: [], ...file, waiting: new Map(), lastQueryId: 0 }
+    for (const topic of [answersTopic, prefixesTopic])
+      context.subscribe(topic, { kind: "activity-ended", of: topic.name })
+    const queries = { waiting: new Map(), lastQueryId: 0 }
+    return { config, entries, sessions: [], paths: [], ...file, ...queries, recording: "not-yet", isUnplugged: false }
   },
   receive(state, message, context) {
     switch (message.kind) {
       case "entry":
-        return write(state, [message.entry], context)
+        return message.entry.type === "started"
+          ? writeBorder(state, message.entry, "the speaker has restarted", context)
+          : write(state, [message.entry], context)
+      case "answers":
+      case "prefixes":
+        return record(state, message, context)
+      case "activity-ended": {
+        const update = { kind: message.of, atMs: context.environment.clock.wallMs(), isFull: true, changes: [] }
+        return write(state, state.entries.state.toEntries(update, "the thread has ended"), context)
+      }
+      case "alive":
+        return persist(state, [JSON.stringify({ atMs: context.environment.clock.wallMs(), type: "alive" })], context)
       case "addresses-decided":
         return write(state, [buildAddressEntry(message)], context)
       case "service-deleted": {
@@ -113,7 +140,9 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
       case "read":
         return read(state, message, context)
       case "stopping": {
-        const next = write(state, [{ atMs: message.atMs, type: "stopped" }], context)
+        const stopped = { atMs: message.atMs, type: "stopped" } as const
+        context.timers.cancel("alive")
+        const next = writeBorder({ ...state, recording: "over" }, stopped, "the speaker shuts down", context)
         const written = state.config.files?.flush() ?? Promise.resolve()
         void written.then(() => context.send(message.replyTo, "written"))
         return next
@@ -129,6 +158,36 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
   },
 }
 
+/** Records what a thread has changed. After a crash of this actor, that is the difference from what the file has. */
+function record(state: EntriesState, update: ActivityUpdate, context: ActorContext<Message>): EntriesState {
+  if (state.recording === "over") return state
+  const { atMs, isUnplugged = state.isUnplugged } = update
+  const recorded = state.entries.state
+  if (state.recording === "not-yet" && state.config.files)
+    context.timers.every("alive", aliveEveryMs, { kind: "alive" })
+
+  const begun = write(state, recorded.isComplete ? [] : [{ atMs, type: "recording-started" }], context)
+  const link = isUnplugged === state.isUnplugged ? [] : [{ atMs, type: isUnplugged ? "link-down" : "link-up" } as const]
+  const next = write({ ...begun, recording: "on", isUnplugged }, [...link, ...recorded.toEntries(update)], context)
+  if (recorded.size <= maxStateItems) return next
+
+  const reason = `it has more than ${maxStateItems} addresses and routes`
+  return write({ ...next, recording: "over" }, [{ atMs, type: "recording-ended", reason }], context)
+}
+
+/** Writes a start or a shutdown. Each address and prefix gets its end, so that a query for one of them finds it. */
+function writeBorder(
+  state: EntriesState,
+  entry: HistoryEntry,
+  reason: string,
+  context: ActorContext<Message>,
+): EntriesState {
+  const ends = (["answers", "prefixes"] as const).flatMap((kind) =>
+    state.entries.state.toEntries({ kind, atMs: entry.atMs, isFull: true, changes: [] }, reason),
+  )
+  return write(state, [entry, ...ends], context)
+}
+
 function write(
   state: EntriesState,
   entries: readonly (HistoryEntry | undefined)[],
@@ -136,7 +195,7 @@ function write(
 ): EntriesState {
   const lines = entries.flatMap((entry) => (entry && state.entries.add(truncateReason(entry))) ?? [])
   if (lines.length === 0) return state
-  const next = persist(state, lines)
+  const next = persist(state, lines, context)
   return state.waiting.size > 0 ? replyToWaiting(next, [...state.waiting.keys()], context, "if-not-empty") : next
 }
 
@@ -147,11 +206,12 @@ const truncateReason = (entry: HistoryEntry): HistoryEntry =>
  * Appends lines to the history file, and rotates the file if it is full. The new file starts with a copy of the entries that
  * describe the current state, such as active announcements.
  */
-function persist(state: EntriesState, lines: readonly string[]): EntriesState {
+function persist(state: EntriesState, lines: readonly string[], context: ActorContext<Message>): EntriesState {
   const { files } = state.config
   if (files === undefined) return state
   const isFull = state.fileCharacters > state.rotateAtCharacters
-  const written = isFull ? [...new Set([...state.entries.listActiveLines(), ...lines])] : lines
+  const repeated = isFull ? state.entries.repeatState(context.environment.clock.wallMs()) : []
+  const written = isFull ? [...new Set([...state.entries.listActiveLines(), ...lines, ...repeated])] : lines
   if (isFull) files.rotate(written)
   else files.append(written)
   const characters = countCharacters(written)

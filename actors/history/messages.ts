@@ -81,6 +81,8 @@ export interface HistoryQuery {
   readonly sinceMs?: number
   /** Selects entries after this cursor, the `next` of a previous page. */
   readonly after?: string
+  /** If true, `sinceMs` spares the entries from which the speaker's state follows. */
+  readonly hasState?: boolean
 }
 
 /** One page of the result of a `HistoryQuery`. */

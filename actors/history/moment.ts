@@ -2,8 +2,9 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { SourcedHistoryEntry } from "./merge.ts"
 import { Replay } from "./replay.ts"
+import type { Sender } from "./sent-prefixes.ts"
+import type { SilentNodes } from "./silence.ts"
 import { type Coverage, SpeakerLives, type SpeakerState } from "./speakers.ts"
-import { markStandIns } from "./stand-ins.ts"
 
 /** The cluster at a past time, by the records alone. `troupe history --at` and the dashboard both show this. */
 export interface Moment {
@@ -18,8 +19,10 @@ interface PastAddress {
   readonly services: readonly ServiceKey[]
   /** The node that answered ARP or NDP. If its state is unknown, it is only the last one known. */
   readonly layer2?: string
-  /** The running speakers that announced the address by BGP. */
+  /** The nodes that had sent the address to a router. Here too, an unknown one is only the last known. */
   readonly bgp: readonly string[]
+  /** The nodes that had sent it to each BGPPeer. */
+  readonly routers: Readonly<Record<string, readonly string[]>>
 }
 
 export interface PastSession {
@@ -36,6 +39,16 @@ const forgetMs = 3_600_000
 export const getSessionState = (isUp: boolean, speaker: SpeakerState): PastSession["state"] =>
   speaker === "unknown" ? "unknown" : speaker === "running" && isUp ? "up" : "down"
 
+/** A node that has lost an address to a takeover, but has its link and goes on recording, has failed only on that segment. */
+export function getSpeakerState(node: string, atMs: number, lives: SpeakerLives, silent: SilentNodes): SpeakerState {
+  const state = lives.getState(node, atMs)
+  const isGone = state !== "running" || silent.isUnplugged(node)
+  return silent.isDown(node) || (isGone && silent.isReplaced(node)) ? "silent" : state
+}
+
+const listNodes = (senders: readonly Sender[]): readonly string[] =>
+  [...new Set(senders.map(({ node }) => node))].sort()
+
 /** Reconstructs the time `atMs`. `entries` are all of them, oldest first: the later ones tell which records had ended. */
 export function reconstructMoment(
   entries: Iterable<SourcedHistoryEntry>,
@@ -43,38 +56,39 @@ export function reconstructMoment(
   atMs: number,
 ): Moment {
   const [replay, lives] = [new Replay(), new SpeakerLives(coverage)]
-  /** For each address, the node that it was taken from, if that is the next thing that layer 2 has recorded of it. */
-  const takenFrom = new Map<string, string | undefined>()
-  for (const entry of markStandIns(entries)) {
+  /** For each address, the next node that it was taken from. */
+  const takenFrom = new Map<string, string>()
+  for (const entry of entries) {
     lives.apply(entry)
     if (entry.atMs <= atMs) replay.apply(entry)
-    else if (entry.component === "speaker" && "ips" in entry && !("protocol" in entry && entry.protocol === "bgp"))
-      for (const ip of entry.ips)
-        if (!takenFrom.has(ip) && !entry.isStandIn)
-          takenFrom.set(
-            ip,
-            entry.type === "taken-over" ? entry.from : entry.type === "stood-in" ? entry.node : undefined,
-          )
+    else if (entry.type === "taken-over" || entry.type === "stood-in")
+      for (const ip of entry.ips) takenFrom.getOrInsert(ip, entry.type === "taken-over" ? entry.from : entry.node)
   }
 
-  const silent = new Set(replay.silent.list())
   const named = lives.lastMentionMs.entries().flatMap(([node, lastMs]) => (atMs < lastMs + forgetMs ? [node] : []))
   const names = [...new Set([...coverage.map(({ name }) => name), ...named])].sort()
+  const states = names.map((node) => [node, getSpeakerState(node, atMs, lives, replay.silent)] as const)
   const speakers = new Map(
-    names.map((node) => [node, silent.has(node) ? "silent" : lives.getState(node, atMs)] as const),
+    states.map(([node, state]) => [node, state === "running" && !replay.recording.has(node) ? "unknown" : state]),
   )
 
-  const addresses = replay.addresses.entries().map(([ip, { services, layer2, bgp }]) => {
+  const addresses = replay.addresses.entries().map(([ip, { services, current }]) => {
     // The records of a deleted node are gone, but its successor's name it.
     const from = takenFrom.get(ip)
     const former = services.size > 0 && speakers.get(from ?? "") === "unknown" ? from : undefined
-    const routing = [...bgp].filter((node) => speakers.get(node) === "running")
-    return [
-      ip,
-      omitUndefined<PastAddress>({ services: [...services], layer2: layer2 ?? former, bgp: routing }),
-    ] as const
+    const senders = replay.prefixes
+      .listSenders(ip)
+      .filter(({ node }) => speakers.get(node) === "running" || speakers.get(node) === "unknown")
+    const byPeer = Map.groupBy(senders, ({ peer }) => peer).entries()
+    const address = omitUndefined<PastAddress>({
+      services: [...services],
+      layer2: current?.node ?? former,
+      bgp: listNodes(senders),
+      routers: Object.fromEntries(byPeer.map(([peer, own]) => [peer, listNodes(own)])),
+    })
+    return [ip, address] as const
   })
-  const sessions = [...speakers].flatMap(([node, speaker]) =>
+  const sessions = states.flatMap(([node, speaker]) =>
     Array.from(replay.sessions.listAt(node, atMs), ([peer, { address, isUp }]) => ({
       node,
       peer,

@@ -1,24 +1,34 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { SourcedHistoryEntry } from "./merge.ts"
+import { SentPrefixes } from "./sent-prefixes.ts"
 import { SilentNodes } from "./silence.ts"
 import { WantedSessions } from "./wanted-sessions.ts"
 
-export interface ReplayedAddress {
-  readonly services: Set<ServiceKey>
-  readonly bgp: Set<string>
-  /** The nodes that believe that they answer ARP or NDP, the latest last. */
-  readonly claims: Set<string>
-  /** The one among them that clients use. */
-  layer2: string | undefined
-  /** True while another node answers for `layer2`, which then keeps the address through a restart of its speaker. */
-  hasStandIn: boolean
+/** The speaker of `by` answers for an address, with the MAC of `node`. */
+export interface Answer {
+  readonly by: string
+  readonly node: string
+  readonly sinceMs: number
 }
 
-/** Works out the announcements and sessions from history entries. Apply them oldest first, after `markStandIns`. */
+export interface ReplayedAddress {
+  readonly services: Set<ServiceKey>
+  /** The latest comes last. */
+  answers: readonly Answer[]
+  /** The latest that there ever was. */
+  newest?: Answer
+  /** The one that clients use. */
+  current?: Answer | undefined
+}
+
+/** Holds the last record of each speaker. Apply the entries oldest first. */
 export class Replay {
   readonly addresses = new Map<string, ReplayedAddress>()
+  readonly prefixes = new SentPrefixes()
   readonly sessions = new WantedSessions()
   readonly silent = new SilentNodes()
+  /** The speakers whose entries tell all that they do. Those before 0.3.0 recorded only events. */
+  readonly recording = new Set<string>()
   readonly #assigned = new Map<ServiceKey, readonly string[]>()
 
   /** Calls `onMove` for each address whose layer 2 node the entry changes. */
@@ -26,67 +36,52 @@ export class Replay {
     const { type, by } = entry
     this.silent.apply(entry)
     this.sessions.apply(entry)
-    // An assignment replaces all addresses of its Service.
-    if (type === "address-assigned" || type === "address-kept") {
-      for (const ip of this.#assigned.get(entry.service) ?? []) this.addresses.get(ip)?.services.delete(entry.service)
-      this.#assigned.set(entry.service, entry.ips)
-    }
+    if ("service" in entry) this.#assign(entry)
+    if ("prefixes" in entry) this.prefixes.apply(entry)
 
-    const concernsAll = ["started", "stopped", "node-silent", "node-responds"].includes(type)
-    for (const ip of "ips" in entry ? entry.ips : concernsAll ? this.addresses.keys() : []) {
-      const address = this.addresses.get(ip) ?? createAddress()
-      this.addresses.set(ip, address)
-      const before = address.layer2
-      // The replaced node may be dead, and never record that it has stopped.
-      if (type === "taken-over" && !this.silent.isDown(by)) address.claims.delete(entry.from)
-      const candidates = [change(address, entry), before, ...[...address.claims].reverse()]
-      address.layer2 = candidates.find((node) => node && address.claims.has(node) && !this.silent.isDown(node))
-      if (address.layer2 !== before) onMove?.(ip, address)
+    const isReset = entry.component === "speaker" && resets.has(type)
+    if (isReset) this.prefixes.forget(by)
+    if (type === "recording-started") this.recording.add(by)
+    else if (type === "recording-ended" || type === "started") this.recording.delete(by)
+
+    const isAnswer = type === "answers-started" || type === "answers-ended"
+    for (const ip of isAnswer ? entry.ips : isReset || verdicts.has(type) ? this.addresses.keys() : []) {
+      const address = this.#getAddress(ip)
+      const before = address.current?.node
+      if (isAnswer || isReset) address.answers = address.answers.filter((answer) => answer.by !== by)
+      if (type === "answers-started") addAnswer(address, { by, node: entry.owner ?? by, sinceMs: entry.atMs })
+      address.current = address.answers.findLast((answer) => this.#isHeard(answer, address))
+      if (address.current?.node !== before) onMove?.(ip, address)
     }
+  }
+
+  /** A node that is cut off believes that it answers, and a dead one never records that it has stopped. */
+  #isHeard({ by, node }: Answer, { newest }: ReplayedAddress): boolean {
+    return !this.silent.isDown(by) && (node === newest?.node || !this.silent.isReplaced(by))
+  }
+
+  #assign(entry: SourcedHistoryEntry & { readonly service: ServiceKey }): void {
+    const { type, service } = entry
+    if (type === "address-assigned" || type === "address-kept") {
+      for (const ip of this.#assigned.get(service) ?? []) this.addresses.get(ip)?.services.delete(service)
+      this.#assigned.set(service, entry.ips)
+    }
+    if (type === "address-released") for (const ip of entry.ips) this.#getAddress(ip).services.delete(service)
+    // A speaker's entry counts too, because the records of a controller end with its Pod.
+    else if ("ips" in entry && type !== "announcement-ended")
+      for (const ip of entry.ips) this.#getAddress(ip).services.add(service)
+  }
+
+  #getAddress(ip: string): ReplayedAddress {
+    return this.addresses.getOrInsertComputed(ip, () => ({ services: new Set(), answers: [] }))
   }
 }
 
-const createAddress = (): ReplayedAddress => ({
-  services: new Set(),
-  bgp: new Set(),
-  claims: new Set(),
-  layer2: undefined,
-  hasStandIn: false,
-})
+type EntryTypes = ReadonlySet<SourcedHistoryEntry["type"]>
+const resets: EntryTypes = new Set(["started", "stopped", "recording-started", "recording-ended"] as const)
+const verdicts: EntryTypes = new Set(["node-silent", "node-responds", "link-down", "link-up"] as const)
 
-/** Returns the node that claims the address by this entry, if any. */
-function change(address: ReplayedAddress, entry: SourcedHistoryEntry): string | undefined {
-  const { services, bgp, claims } = address
-  const { type, by } = entry
-  const claim = (node: string) => {
-    claims.delete(node)
-    claims.add(node)
-    address.hasStandIn = type === "stood-in"
-    return node
-  }
-
-  if (entry.isStandIn) return undefined
-  if (type === "taken-over") return claim(by)
-  if (type === "stood-in") return claim(entry.node)
-  if (type === "address-assigned" || type === "address-kept") services.add(entry.service)
-  if (type === "address-released") services.delete(entry.service)
-  if (type === "announcement-started") {
-    services.add(entry.service)
-    if (entry.protocol === "layer2") return claim(by)
-    bgp.add(by)
-  }
-  if (type === "announcement-ended") {
-    if (entry.protocol === "bgp") bgp.delete(by)
-    // In a hand-over, the node answers until its entry `handed-over`.
-    else if (entry.to === undefined) claims.delete(by)
-  }
-  if (type === "handed-back" || type === "handed-over") {
-    claims.delete(by)
-    if (address.layer2 === by && entry.to !== undefined) return claim(entry.to)
-  }
-  if (type === "started" || type === "stopped") {
-    bgp.delete(by)
-    if (!address.hasStandIn) claims.delete(by)
-  }
-  return undefined
+function addAnswer(address: ReplayedAddress, answer: Answer): void {
+  address.answers = [...address.answers, answer].sort((a, b) => a.sinceMs - b.sinceMs)
+  if (answer.sinceMs >= (address.newest?.sinceMs ?? -Infinity)) address.newest = answer
 }

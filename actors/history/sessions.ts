@@ -10,7 +10,7 @@ export function buildSessionEntries(
 ): readonly HistoryEntry[] {
   const known = new Map(before.map((session) => [session.name, session]))
   const entries: HistoryEntry[] = []
-  for (const { name: peer, address, state, sinceMs, prefixesSent, lastError } of now) {
+  for (const { name: peer, address, state, sinceMs, lastError } of now) {
     const earlier = known.get(peer)
     known.delete(peer)
     if (earlier === undefined) entries.push({ peer, address, atMs: Math.min(atMs, sinceMs), type: "session-wanted" })
@@ -20,8 +20,6 @@ export function buildSessionEntries(
     const lossReason = lastError ?? "the speaker is reconnecting to the BGP peer"
     if (wasLost) entries.push({ peer, address, atMs: sinceMs, type: "session-down", reason: lossReason })
     if (isUp && (!wasUp || wasLost)) entries.push({ peer, address, atMs: sinceMs, type: "session-up" })
-    if (isUp && prefixesSent !== (wasLost ? 0 : (earlier?.prefixesSent ?? 0)))
-      entries.push({ peer, address, atMs, type: "routes-sent", routes: prefixesSent })
   }
   const reason = "the BGPPeer no longer applies to this node"
   for (const { name: peer, address, state } of known.values()) {

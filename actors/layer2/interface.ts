@@ -7,6 +7,7 @@ import { formatMac, areBytesEqual, parseMac } from "../../protocols/ethernet/mac
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
+import type { InterfaceAnswer, InterfaceAnswers } from "./answer-record.ts"
 import {
   type AnnouncementLocation,
   getAnnouncementLocation,
@@ -44,9 +45,12 @@ export interface InterfaceConfig {
   readonly isOwnMac: (mac: string) => boolean
   /** The addresses that the gossip card served when this link came up. */
   readonly held: readonly Ip[]
+  /** Whether to report each change of the answers. */
+  readonly isRecorded?: boolean
 }
 
 export type InterfaceReport =
+  | InterfaceAnswers
   | { readonly kind: "frame-counts"; readonly counts: FrameCounts }
   | { readonly kind: "address-hand-over-done"; readonly name: string }
   | { readonly kind: "liveness-changed"; readonly name: string; readonly isWatching: boolean }
@@ -387,10 +391,12 @@ function reconcile(
   const all = hasSameSockets ? [] : [...answers.keys(), ...diffOverrides(noOverrides, overrides)]
   const ended = new Set<Ip>()
   const started = new Set<Ip>()
+  const reported = state.config.isRecorded ? new Map<Ip, InterfaceAnswer | undefined>() : undefined
   for (const ip of new Set([...changed, ...diffOverrides(state.overrides, overrides), ...all])) {
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "on-this-interface"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
+    reported?.set(ip, toAnswer(ip, isAnswered, overrides))
     const isQuiet = [overrides.handingOver, overrides.unannounced, overrides.standIns].some((ips) => ips?.has(ip))
     // Another host has the clients now, so the next burst is that of a move.
     if (overrides.yielded.has(ip)) held.delete(ip)
@@ -402,10 +408,21 @@ function reconcile(
     }
   }
 
+  if (reported !== undefined && (reported.size > 0 || !hasSameSockets)) {
+    const { name } = desired.link
+    context.send(state.config.parent, { kind: "interface-answers", name, isFull: !hasSameSockets, answers: reported })
+  }
+
   const next = { ...state, overrides, responders }
   if (ended.size + started.size === 0) return reportHandoverEnd(next, context)
   const bursts = updateBursts(state.bursts, ended, started, context.environment.clock.monotonicMs())
   return reportHandoverEnd(announce({ ...next, bursts }, context), context)
+}
+
+function toAnswer(ip: Ip, isAnswered: boolean, { yielded, standIns }: ElectionOverrides): InterfaceAnswer | undefined {
+  if (!isAnswered) return yielded.has(ip) ? "yielded" : undefined
+  const mac = standIns?.get(ip)
+  return mac === undefined ? "own" : { mac }
 }
 
 function reportHandoverEnd(state: InterfaceState, context: Self): InterfaceState {

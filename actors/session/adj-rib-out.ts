@@ -45,6 +45,8 @@ export interface UpdateBatchResult {
   readonly updatesSent: number
   /** True if UPDATEs remain for another batch. */
   readonly hasMore: boolean
+  /** The prefixes of the batch's UPDATEs. */
+  readonly prefixes: readonly string[]
 }
 
 /** The number of UPDATEs in a batch, about 250 KB. Other sessions of the thread run between batches. */
@@ -96,9 +98,10 @@ export function markRefresh(
 /** Sends one batch of pending UPDATEs. Stops early if the socket's buffer is full. */
 export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): UpdateBatchResult {
   const { pending, sent, endOfRibDue, refreshEndDue } = ribOut
-  if (pending === undefined || ribOut.isBlocked) return { ribOut, updatesSent: 0, hasMore: false }
+  if (pending === undefined || ribOut.isBlocked) return { ribOut, updatesSent: 0, hasMore: false, prefixes: [] }
 
   let updatesSent = 0
+  const prefixes: string[] = []
   while (updatesSent < updatesPerBatch) {
     const next = pending.next()
     if (next.done === true) {
@@ -115,16 +118,17 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
         endOfRibDue: [],
         refreshEndDue: [],
       })
-      return { ribOut: done, updatesSent: updatesSent + endOfRibDue.length, hasMore: false }
+      return { ribOut: done, updatesSent: updatesSent + endOfRibDue.length, hasMore: false, prefixes }
     }
 
     const canWrite = connection.write(next.value.bytes)
     updatesSent++
     for (const { text } of next.value.prefixes) {
+      prefixes.push(text)
       if (next.value.key === undefined) sent.delete(text)
       else sent.set(text, next.value.key)
     }
-    if (!canWrite) return { ribOut: { ...ribOut, isBlocked: true }, updatesSent, hasMore: false }
+    if (!canWrite) return { ribOut: { ...ribOut, isBlocked: true }, updatesSent, hasMore: false, prefixes }
   }
-  return { ribOut, updatesSent, hasMore: true }
+  return { ribOut, updatesSent, hasMore: true, prefixes }
 }

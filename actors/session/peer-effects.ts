@@ -3,6 +3,7 @@ import { type BgpEffect, type BgpEvent, stepBgp } from "../../protocols/bgp/sess
 import { describeDownReason, type SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import { recordFailure } from "../../protocols/bgp/failure.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
+import { sessionEnded } from "../history/activity.ts"
 import { setDesiredRoutes, type AdjRibOut, createAdjRibOut, sendUpdateBatch, markRefresh } from "./adj-rib-out.ts"
 import { type BgpConnection, type BgpConnectionHandlers, openConnection } from "./connection.ts"
 import { createImportState, buildMaxPrefixCease } from "./import-state.ts"
@@ -121,7 +122,12 @@ function onStateChanged(
     logUnsentRoutes(context.log, state.desired, next.lastError ?? "session ended")
   }
   for (const timer of ["pump", "next-hops", "route-refresh ipv4", "route-refresh ipv6"]) context.timers.cancel(timer)
-  const { ribOut: _, ...rest } = next
+  const { ribOut, ...rest } = next
+  const { isRecorded, name: group, parent } = state.config
+  if (isRecorded) {
+    const change = { group, added: [], removed: [...(ribOut?.sent.keys() ?? [])], reason: sessionEnded }
+    context.send(parent, { kind: "sent", change })
+  }
   return withdrawImportedRoutes(rest, context)
 }
 
@@ -224,7 +230,12 @@ export function advertiseRoutes(state: PeerState, context: PeerContext): PeerSta
 export function flushUpdates(state: PeerState, context: PeerContext): PeerState {
   const connection = getConnection(state)
   if (state.ribOut === undefined || connection === undefined) return state
-  const { ribOut, updatesSent, hasMore } = sendUpdateBatch(state.ribOut, connection)
+  const { ribOut, updatesSent, hasMore, prefixes } = sendUpdateBatch(state.ribOut, connection)
+  const { isRecorded, name: group, parent } = state.config
+  if (isRecorded && prefixes.length > 0) {
+    const { added = [], removed = [] } = Object.groupBy(prefixes, (one) => (ribOut.sent.has(one) ? "added" : "removed"))
+    context.send(parent, { kind: "sent", change: { group, added, removed } })
+  }
   if (hasMore) context.timers.set("pump", 0, { kind: "pump" })
   return { ...state, ribOut, updatesSent: state.updatesSent + updatesSent }
 }

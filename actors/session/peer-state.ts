@@ -6,6 +6,7 @@ import type { IpFamily } from "../../protocols/ip.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpTarget } from "../../supervision/environment.ts"
+import type { GroupChange } from "../history/grouped-sets.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { BgpConnection } from "./connection.ts"
 import type { MessageCounters } from "./counters.ts"
@@ -29,11 +30,15 @@ export interface PeerConfig {
   readonly retry: ConnectBackoff
   /** How long a drained node advertises its routes with GRACEFUL_SHUTDOWN before it withdraws them. */
   readonly drainMs: number
+  /** Whether to report each change of the sent prefixes. */
+  readonly isRecorded?: boolean
 }
 
 /** Messages from a peer actor to its parent. */
 export type PeerEvent =
   | { readonly kind: "session"; readonly report: BgpSessionReport }
+  /** The session has sent these prefixes or their withdrawals. */
+  | { readonly kind: "sent"; readonly change: GroupChange }
   /** The reply to `close`, sent when all connections are closed. */
   | { readonly kind: "closed"; readonly name: string }
   /** All routes imported from the peer. `imports` is absent if there are none. */

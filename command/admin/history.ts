@@ -5,7 +5,7 @@ import { UserError } from "../../common/user-error.ts"
 import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
 import { askEach } from "./connect/ask-each.ts"
 import type { Daemon } from "./connect/daemons.ts"
-import { mentionsAny } from "../../actors/history/entry.ts"
+import { selectMentions } from "../../actors/history/entry.ts"
 
 /** The event history fetched from one daemon, with the times at which the fetch started and ended. */
 export interface HistoryResponse extends FetchedHistory {
@@ -73,7 +73,7 @@ export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions
   try {
     if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
     const all = await fetchHistory(daemon.at, { ...query, subjects: [] })
-    const entries = all.history.entries.filter((entry) => mentionsAny(entry, query.subjects))
+    const entries = all.history.entries.flatMap((entry) => selectMentions(entry, query.subjects) ?? [])
     return { daemon, ...all, history: { ...all.history, entries } }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown

@@ -181,6 +181,8 @@ export interface HistoryFetchOptions {
   /** Selects the history entries that mention any of these addresses, Services, nodes or BGPPeers. An empty list selects all. */
   readonly subjects: readonly string[]
   readonly sinceMs?: number
+  /** If true, `sinceMs` spares the entries from which a speaker's state follows. */
+  readonly hasState?: boolean
   /** Fetches only the entries after an earlier response. Pass the `next` token of that response. */
   readonly after?: string
   /** How long the daemon waits for a new history entry before it responds without one (long polling). */
@@ -204,11 +206,12 @@ export async function fetchHistory(
 
 async function requestHistory(
   endpoint: DebugEndpoint,
-  { subjects, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
+  { subjects, sinceMs, hasState, after, waitSeconds = 0, signal }: HistoryFetchOptions,
 ): Promise<FetchedHistory & { readonly history: History }> {
   const query = new URLSearchParams()
   for (const name of subjects) query.append("subject", name)
   if (sinceMs !== undefined) query.set("since", String(Math.max(0, Math.floor(sinceMs))))
+  if (hasState) query.set("state", "")
   if (after !== undefined) query.set("after", after)
   if (waitSeconds > 0) query.set("wait", String(waitSeconds))
   const requestedAtMs = Date.now()

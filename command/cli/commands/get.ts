@@ -1,5 +1,6 @@
-import { type HistoricalState, reconstructState } from "../../../actors/history/historical-state.ts"
+import { reconstructState } from "../../../actors/history/historical-state.ts"
 import { mergeHistories } from "../../../actors/history/merge.ts"
+import type { Replay } from "../../../actors/history/replay.ts"
 import { type Daemon, findDaemons } from "../../admin/connect/daemons.ts"
 import { findSilentNodes } from "../../admin/health/components.ts"
 import { fetchHistories } from "../../admin/history.ts"
@@ -209,7 +210,7 @@ async function readRecords(
   objects: readonly JsonObject[],
   { services }: ViewModel,
   options: GetOptions,
-): Promise<HistoricalState> {
+): Promise<Replay> {
   const reports = objects.filter(({ kind }) => kind === "SilentNodeReport")
   const silent = findSilentNodes(reports, readPodHealth(objects), new Map())
   const subjects = services.flatMap(({ layer2, addresses }) =>

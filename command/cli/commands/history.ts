@@ -1,3 +1,4 @@
+import { isBookkeeping } from "../../../actors/history/entry.ts"
 import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
 import { type Moment, reconstructMoment } from "../../../actors/history/moment.ts"
 import { parseIp } from "../../../protocols/ip.ts"
@@ -83,8 +84,9 @@ async function showHistory(
       return printMoment(selectSubjects(moment, names), atMs, errors.length > 0, options.output)
     }
 
-    const entries = listEntries(responses)
-    const samples = responses.flatMap((response) => [...listEntries([response]).take(1)])
+    const listNews = (some: readonly PackedHistory[]) => listEntries(some).filter((entry) => !isBookkeeping(entry))
+    const entries = listNews(responses)
+    const samples = responses.flatMap((response) => [...listNews([response]).take(1)])
     const items = [tenures.map(toTenureEntry), entries].values().flatMap<object>((list) => list)
     if (isStructuredOutput(options.output)) await printItems(options.output, items, options.follow === true)
     else if (samples.length > 0) await printPages(formatHistoryPages(entries, samples))
@@ -155,8 +157,8 @@ async function queryHistories(
 function selectSubjects(moment: Moment, names: readonly string[]): Moment {
   if (names.length === 0) return moment
   const isNamed = createServiceTest(names)
-  const addresses = [...moment.addresses].filter(([ip, { services, layer2 = "", bgp }]) =>
-    [ip, layer2, ...bgp, ...services].some(isNamed),
+  const addresses = [...moment.addresses].filter(([ip, { services, layer2 = "", bgp, routers }]) =>
+    [ip, layer2, ...bgp, ...services, ...Object.keys(routers)].some(isNamed),
   )
   const sessions = moment.sessions.filter(({ node, peer, address }) => [node, peer, address].some(isNamed))
   return { ...moment, addresses: new Map(addresses), sessions }

@@ -1,3 +1,4 @@
+import { isBookkeeping } from "../../../actors/history/entry.ts"
 import { mergeHistories } from "../../../actors/history/merge.ts"
 import { printError, print } from "../../../common/output.ts"
 import type { OutputFormat } from "../connect-options.ts"
@@ -18,10 +19,10 @@ export async function followHistories(
 ): Promise<void> {
   let gathered: HistoryResponse[] = []
   const show = () => {
-    const entries = mergeHistories(gathered)
+    const entries = mergeHistories(gathered).filter((entry) => !isBookkeeping(entry))
     gathered = []
     if (isStructuredOutput(output)) for (const entry of entries) printStreamItem(output, entry)
-    else print(formatHistoryEntries(entries))
+    else if (entries.length > 0) print(formatHistoryEntries(entries))
   }
 
   async function follow({ daemon, history }: HistoryResponse): Promise<never> {

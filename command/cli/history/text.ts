@@ -56,16 +56,24 @@ export function describeGap(atMs: number, unknown: readonly string[], isAnyKnown
 /** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */
 export function describeMoment({ addresses, sessions, speakers }: Moment, gap?: string): string {
   const name = (node = "-") => (speakers.get(node) === "unknown" ? `${node} (last known)` : node)
-  const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
+  const rows = [...addresses].flatMap(([ip, { services, layer2, bgp, routers }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0
       ? []
-      : [[ip, services.join(", ") || "-", name(layer2), bgp.join(", ") || "-"]],
+      : [
+          [
+            ip,
+            services.join(", ") || "-",
+            name(layer2),
+            bgp.map(name).join(", ") || "-",
+            Object.keys(routers).sort().join(", ") || "-",
+          ],
+        ],
   )
   const down = sessions
     .filter(({ node, state }) => state === "down" && speakers.get(node) === "running")
     .map(({ node, peer }) => `${node} had no BGP session with ${peer}`)
   const none = gap === undefined ? "nothing was announced" : "The records that reach back show no announcement."
-  const found = rows.length === 0 ? none : formatTable([["ADDRESS", "SERVICE", "LAYER 2", "BGP"], ...rows])
+  const found = rows.length === 0 ? none : formatTable([["ADDRESS", "SERVICE", "LAYER 2", "BGP", "ROUTERS"], ...rows])
   const unheard = [...speakers].flatMap(([node, state]) =>
     state === "silent"
       ? `${node} did not respond`

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import { formatPartKey } from "../../../decisions/announcement/parts.ts"
 import { splitAddresses } from "../../../config/additional-ips.ts"
 import { joinParts } from "./parts.ts"
@@ -21,7 +22,7 @@ import {
   readReportedStatus,
 } from "../../admin/manifests/reported-status.ts"
 import { parseSessionState } from "../../admin/status/node-sessions.ts"
-import type { HistoricalState } from "../../../actors/history/historical-state.ts"
+import type { Replay } from "../../../actors/history/replay.ts"
 import { bgpStatuses } from "../../../actors/peers/session-states.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
 import { type JsonObject, asString, asObjectArray } from "../../../common/json.ts"
@@ -29,7 +30,7 @@ import { configurationCollections } from "../../../kubernetes/client/watch/parse
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { getAddressBits, parsePrefix, prefixContains } from "../../../protocols/prefix.ts"
-import type { Layer2Announcer } from "./takeovers.ts"
+import type { Layer2Announcer, LiveRecords } from "./live-records.ts"
 import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
 import { findRecords, loadClaims } from "../../admin/claims.ts"
 import { buildPoolModels } from "./pools.ts"
@@ -64,7 +65,9 @@ export interface ViewModelOptions {
   /** The node that now announces each address, for failovers that the ServiceL2Status objects do not show yet. */
   readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** The present by the speakers' histories. It is read only for a Service whose status names nothing but unreachable nodes. */
-  readonly readRecords?: () => HistoricalState
+  readonly readRecords?: () => Replay
+  /** For the nodes that they cover, these outrank the status objects. */
+  readonly records?: LiveRecords
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
 }
@@ -80,7 +83,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     listKind("SilentNodeReport"),
     readPodHealth(listKind("Pod")),
     collectClocks(options.health ?? {}),
-  )
+  ).union(new Set(options.records?.listCutOff()))
   const speakers = getReadinessByNode(listKind("Pod"))
   const getSpeakerState = (node: string): NodeModel["speaker"] => {
     if (!speakers.has(node)) return isMissing("Pod") ? "not-known" : "none"
@@ -117,11 +120,15 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     [...down],
     [...readErrors.keys()],
     hasStatuses,
+    options.records?.version,
   ])
+  const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
   const standIns = findStandIns(options.health)
   const context: ServiceContext = {
     answering: options.answering,
     readRecords: options.readRecords,
+    records: options.records,
+    announced,
     standIns,
     silent,
     mayRun,
@@ -130,12 +137,11 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     cacheKey,
   }
 
-  const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
   const buildServiceModels = (services: readonly Service[]) =>
     services
       .map(readServiceFields)
       .filter((fields) => fields.isLoadBalancer && fields.loadBalancerClass === options.loadBalancerClass)
-      .map((fields) => getServiceModel(fields, announced, context))
+      .map((fields) => getServiceModel(fields, context))
       .sort(compareBy(({ key }) => key))
   const all = buildServiceModels(listKind("Service"))
   const services = isInScope === undefined ? all : buildServiceModels(listKind("Service").filter(isInScope))
@@ -368,13 +374,15 @@ interface ServiceContext {
   readonly standIns: ReadonlyMap<string, string>
   readonly silent: ReadonlySet<string>
   readonly readRecords: ViewModelOptions["readRecords"]
+  readonly records: ViewModelOptions["records"]
+  readonly announced: ReportedStatus["announced"]
   /** Returns false if the node's speaker is known to be down. */
   readonly mayRun: (node: string) => boolean
   /** False if the ServiceL2Status or ServiceBGPStatus objects cannot be read, or the speakers write none. */
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** A string that changes when the health of speakers or BGP sessions changes. It invalidates the cached Service data. */
+  /** A string that changes with the records, and the health of speakers and BGP sessions. It invalidates the cached Service data. */
   readonly cacheKey: string
 }
 
@@ -389,53 +397,62 @@ interface CachedService {
 const serviceCache = new WeakMap<ServiceFields, CachedService>()
 
 /** Returns the view model of a Service. The cached view model is reused if its inputs have not changed. */
-function getServiceModel(
-  fields: ServiceFields,
-  announced: ReportedStatus["announced"],
-  context: ServiceContext,
-): ServiceModel {
+function getServiceModel(fields: ServiceFields, context: ServiceContext): ServiceModel {
   const { main, additional } = splitAddresses(fields.addresses)
-  const getReported = (address?: string) => announced.get(formatPartKey(fields.key, address)) ?? noAnnouncements
-  const build = () =>
-    joinParts([
-      buildServiceModel({ ...fields, addresses: main }, getReported(), context),
-      ...additional.map((ip) => buildServiceModel({ ...fields, addresses: [ip] }, getReported(ip), context)),
-    ])
+  const getReported = (address?: string) => context.announced.get(formatPartKey(fields.key, address)) ?? noAnnouncements
   const reported = [getReported(), ...additional.map(getReported)]
-  if (
+  const isVolatile =
     fields.addresses.some((ip) => context.answering.has(ip) || context.standIns.has(ip)) ||
-    reported.some(({ layer2 }) => layer2.some((node) => context.silent.has(node)))
-  )
-    return build()
-
+    reported.some(({ layer2 }) => layer2.some((node) => context.silent.has(node))) ||
+    (context.records !== undefined && reported.includes(noAnnouncements))
   const before = serviceCache.get(fields)
-  if (before?.contextKey === context.cacheKey && reported.every((one, i) => one === before.reported[i]))
+  if (!isVolatile && before?.contextKey === context.cacheKey && reported.every((one, i) => one === before.reported[i]))
     return before.model
-  const model = build()
-  serviceCache.set(fields, { reported, contextKey: context.cacheKey, model })
+
+  const buildPart = (addresses: readonly string[], statuses = getReported()) =>
+    buildServiceModel({ ...fields, addresses }, statuses, context)
+  // The two families share a status object, but a router may get only one of them.
+  const [first, second] = context.records && main.length > 1 ? main.map((ip) => buildPart([ip])) : []
+  const isSplit = first && second && !isDeepStrictEqual([first.bgp, first.routers], [second.bgp, second.routers])
+  const others = additional.map((ip) => buildPart([ip], getReported(ip)))
+  const built = joinParts(isSplit ? [first, second, ...others] : [buildPart(main), ...others])
+
+  const model = before !== undefined && isDeepStrictEqual(built, before.model) ? before.model : built
+  serviceCache.set(fields, { reported, contextKey: isVolatile ? "" : context.cacheKey, model })
   return model
 }
 
 function buildServiceModel(
   fields: ServiceFields,
-  { layer2: written, bgp }: ReportedAnnouncements,
+  reported: ReportedAnnouncements,
   context: ServiceContext,
 ): ServiceModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
-  const { answering, down } = context
+  const { answering, records, down } = context
+  const { bgp } = reported
+  const isUncovered = (node: string) => records?.covers(node) !== true
 
-  // Find recent failovers of the Service's addresses, which the ServiceL2Status objects may not show yet.
-  const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
-  const standIns = addresses.flatMap((ip) => context.standIns.get(ip) ?? [])
+  const written = reported.layer2.filter(isUncovered)
+  const own = reported.layer2.length > 0 ? addresses : addresses.filter((ip) => !isAnsweredForOthers(ip, key, context))
+  const moved = own.flatMap((ip) => records?.findAnnouncer(ip) ?? answering.get(ip) ?? [])
+  const standIns = addresses.flatMap((ip) => context.standIns.get(ip) ?? []).filter(isUncovered)
   const layer2 = [...new Set(chooseLayer2([moved.map(({ node }) => node), written, standIns], addresses, context))]
-  const takeoverReason = moved[0]?.reason
+  const takeoverReason = moved.find(({ node }) => !reported.layer2.includes(node))?.reason
 
+  const sent = new Set(
+    (bgp.length > 0 ? addresses : [])
+      .flatMap((ip) => records?.listSenders(ip) ?? [])
+      .map(({ node, peer: router }) => getSessionKey({ node, router })),
+  )
+  const isUp = (node: string, router: string) => !down.has(getSessionKey({ node, router }))
+  const hasSent = (node: string, router: string) => isUncovered(node) || sent.has(getSessionKey({ node, router }))
   const connected = bgp
-    .map(({ node, peers }) => ({ node, peers: peers.filter((router) => !down.has(getSessionKey({ node, router }))) }))
+    .map(({ node, peers }) => ({ node, peers: peers.filter((router) => isUp(node, router) && hasSent(node, router)) }))
     .filter(({ peers }) => peers.length > 0)
+  const isCut = bgp.length > 0 && !bgp.some(({ node, peers }) => peers.some((router) => isUp(node, router)))
   const speakers = [...layer2, ...standIns, ...moved.flatMap(({ standIn }) => standIn ?? [])]
   const problem =
-    addresses.length === 0 ? pendingReason : findAnnouncementProblem(speakers, bgp.length, connected.length, context)
+    addresses.length === 0 ? pendingReason : findAnnouncementProblem(speakers, isCut, connected.length, context)
 
   return omitUndefined({
     key,
@@ -452,6 +469,10 @@ function buildServiceModel(
   })
 }
 
+/** The records know only addresses. A Service without a status is not announced just because one that shares its address is. */
+const isAnsweredForOthers = (ip: string, key: string, { records, announced }: ServiceContext): boolean =>
+  records?.listServices(ip).some((other) => other !== key && announced.has(other)) === true
+
 /**
  * Returns the nodes of the first source that names a reachable one. A node that is cut off believes that it answers. It
  * keeps its ServiceL2Status, and deletes that of its successor if it still reaches the API server.
@@ -467,7 +488,7 @@ function chooseLayer2(
   if (first === undefined) return []
   return (
     findHeard(sources) ??
-    findHeard([addresses.flatMap((ip) => readRecords?.().addresses.get(ip)?.layer2 ?? [])]) ??
+    findHeard([addresses.flatMap((ip) => readRecords?.().addresses.get(ip)?.current?.node ?? [])]) ??
     first
   )
 }
@@ -475,14 +496,15 @@ function chooseLayer2(
 /** Returns the reason why an address is not announced, or undefined if it is announced or its state is unknown. */
 function findAnnouncementProblem(
   layer2: readonly string[],
-  bgp: number,
+  /** Whether nodes announce it by BGP, but have no session. */
+  isCut: boolean,
   connected: number,
   { mayRun, hasStatuses }: ServiceContext,
 ): string | undefined {
   if ((!hasStatuses && layer2.length === 0) || connected > 0 || layer2.some(mayRun)) return undefined
   const [node] = layer2
   if (node !== undefined) return `last announced by ${node}, whose speaker is not ready`
-  return bgp > 0 ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"
+  return isCut ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"
 }
 
 const buildRouterModels = ({ configuration: { peers } }: ParsedCluster): readonly RouterModel[] =>

@@ -1,22 +1,18 @@
-import { splitAddresses } from "../../../config/additional-ips.ts"
-import { readPartKey } from "../../admin/manifests/reported-status.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
+import type { ObjectSet } from "../../admin/manifests/objects.ts"
 import type { ClusterSelection } from "../../admin/connect/cluster.ts"
 import { findDaemons, type FoundDaemons } from "../../admin/connect/daemons.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
-import { type JsonObject, getObjectAt, asString } from "../../../common/json.ts"
 import { type LostContact, watchContact } from "./contact.ts"
 import { toStaleHealth } from "./health.ts"
 import { outdatesPlan } from "./revision.ts"
-import { TakeoverTracker } from "./takeovers.ts"
 import { watchObjects } from "./follow.ts"
 import { watchHistory, type MergedHistory } from "./history.ts"
 import { type PolledHealth, pollHealth, unpolledHealth } from "./poll.ts"
 import type { ViewModel } from "./view-model.ts"
 import { buildViewModel, type ViewModelOptions } from "./build-view-model.ts"
 import { formatLabTitle } from "../../admin/connect/local-labs.ts"
-import { getIngressAddresses, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
+import { type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 export interface WatchClusterOptions {
@@ -56,29 +52,18 @@ export function watchCluster(
   const title = [name, ...filters].join(" ")
   const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
 
-  const takeovers = new TakeoverTracker(onChange)
   let revision = 0
   const listed = Promise.withResolvers<void>()
   const followed = watchObjects(cluster, installNamespace, (object, before) => {
     if (object === undefined && isComplete()) listed.resolve()
     if (outdatesPlan(object, before)) revision++
-    if (object?.["kind"] === "ServiceL2Status")
-      takeovers.onStatusWritten(findServiceAddresses(objects, object), getStatusNode(object))
-    else if (object === undefined && before?.["kind"] === "ServiceL2Status")
-      takeovers.onStatusDeleted(findServiceAddresses(objects, before), getStatusNode(before))
     onChange()
   })
   const { objects, isComplete } = followed
 
   const daemons = () => findDaemons(cluster, place, { troupeNamespace: installNamespace })
   // In a large cluster, the histories would hold up the first view.
-  const past = watchHistory(
-    () => listed.promise.then(daemons),
-    (entries) => {
-      takeovers.record(entries)
-      onChange()
-    },
-  )
+  const past = watchHistory(() => listed.promise.then(daemons), onChange)
 
   const polling = new AbortController()
   let health = unpolledHealth
@@ -108,8 +93,8 @@ export function watchCluster(
         atMs: Date.now(),
         readErrors: followed.readErrors(),
         withoutCrd: followed.withoutCrd(),
-        answering: takeovers.answering,
-        readRecords: past.present,
+        answering: new Map(),
+        records: past.present,
         subnets: past.subnets,
         health,
       })
@@ -125,16 +110,4 @@ export function watchCluster(
       await followed.stop()
     },
   }
-}
-
-const getStatusNode = (object: JsonObject): string => asString(getObjectAt(object, "status")["node"])
-
-/** Returns the addresses that a status object, such as a ServiceL2Status, refers to. */
-function findServiceAddresses(objects: ObjectSet, status: JsonObject): readonly string[] {
-  const { serviceNamespace, serviceName } = getObjectAt(status, "status")
-  const id = { kind: "Service", namespace: asString(serviceNamespace), name: asString(serviceName) }
-  const [, , additional] = readPartKey(status).split("/")
-  return additional === undefined
-    ? splitAddresses(getIngressAddresses(objects.get(toObjectKey(id)))).main
-    : [additional]
 }

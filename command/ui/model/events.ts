@@ -1,8 +1,7 @@
 import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
 import { describeEntry, formatEntrySource } from "../../../actors/history/describe.ts"
-import { listMentionedNames } from "../../../actors/history/entry.ts"
+import { coversAny, isBookkeeping, isLayer2Step, listItems, listMentionedNames } from "../../../actors/history/entry.ts"
 import { listMoves, type Move } from "../../../actors/history/moves.ts"
-import { markStandIns } from "../../../actors/history/stand-ins.ts"
 import { memoize } from "../../../common/collections.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../../diagnosis/text.ts"
@@ -20,6 +19,7 @@ const good = new Set<SourcedHistoryEntry["type"]>([
   "node-responds",
   "session-up",
   "path-up",
+  "link-up",
   "configuration-adopted",
 ])
 const bad = new Set<SourcedHistoryEntry["type"]>([
@@ -29,6 +29,7 @@ const bad = new Set<SourcedHistoryEntry["type"]>([
   "node-silent",
   "session-down",
   "path-down",
+  "link-down",
   "configuration-refused",
   "actor-crashed",
 ])
@@ -36,22 +37,31 @@ const bad = new Set<SourcedHistoryEntry["type"]>([
 type Item = SourcedHistoryEntry | Move
 type Group<T = SourcedHistoryEntry> = [T, ...T[]]
 
-/** The entries that are parts of a `Move`. */
-const isLayer2Step = (entry: SourcedHistoryEntry): boolean =>
-  ["taken-over", "handed-back", "handed-over"].includes(entry.type) ||
-  ("protocol" in entry && entry.protocol === "layer2")
-
 /** Returns the moves and the other entries, oldest first. */
-export const listTimelineItems = memoize((entries: readonly SourcedHistoryEntry[]): readonly Item[] =>
-  [...entries.filter((entry) => !isLayer2Step(entry)), ...listMoves(markStandIns(entries))].sort(
-    (a, b) => a.atMs - b.atMs,
-  ),
-)
+export const listTimelineItems = memoize((entries: readonly SourcedHistoryEntry[]): readonly Item[] => {
+  const sinceMs = findRecordingStarts(entries)
+  const isMovePart = (entry: SourcedHistoryEntry) =>
+    entry.type.startsWith("answers-") || (isLayer2Step(entry) && entry.atMs >= (sinceMs.get(entry.by) ?? Infinity))
+  const others = entries.filter((entry) => !isBookkeeping(entry) && !isMovePart(entry))
+  return [...others, ...listMoves(entries)].sort((a, b) => a.atMs - b.atMs)
+})
+
+/** Returns the start of each speaker's first process that has recorded its state. Before it, there are events, but no moves. */
+function findRecordingStarts(entries: readonly SourcedHistoryEntry[]): ReadonlyMap<string, number> {
+  const [startedMs, sinceMs] = [new Map<string, number>(), new Map<string, number>()]
+  for (const { type, by, atMs } of entries)
+    if (type === "started") startedMs.set(by, atMs)
+    else if (type === "recording-started") sinceMs.getOrInsert(by, startedMs.get(by) ?? -Infinity)
+  return sinceMs
+}
 
 const listNames = (item: Item): readonly string[] =>
   item.type === "move"
     ? [item.ip, ...item.services, item.from ?? "", item.to ?? ""]
     : [item.by, formatEntrySource(item), ...listMentionedNames(item)]
+
+const listAddressesOf = (item: Item, service: string): readonly string[] =>
+  "service" in item && item.service === service && "ips" in item ? item.ips : []
 
 /**
  * Selects what is about all the addresses, Services, nodes and routers of a search. If nothing has a word as its name, a part of
@@ -61,7 +71,9 @@ export function filterTimelineItems(items: readonly Item[], search: string, isEx
   const words = isExact ? [{ text: search }] : parseSearch(search)
   const tests = words.map(({ text }) => {
     if (text === problemSearchTerm) return (item: Item) => (item.type === "move" ? item.isFailover : bad.has(item.type))
-    const hasName = (item: Item) => listNames(item).includes(text)
+    const addresses = [text, ...new Set(items.flatMap((item) => listAddressesOf(item, text)))]
+    const hasName = (item: Item) =>
+      listNames(item).includes(text) || ("prefixes" in item && item.prefixes.some((one) => coversAny(one, addresses)))
     return isExact || items.some(hasName)
       ? hasName
       : (item: Item) => listNames(item).some((name) => name.includes(text))
@@ -95,7 +107,7 @@ export function groupTimelineItems(items: readonly Item[]): readonly TimelineEve
 const getGroupKey = (item: Item): string =>
   (item.type === "move"
     ? [item.from, item.to === undefined, item.isFailover]
-    : [item.type, "node" in item && item.node, "peer" in item && item.peer]
+    : [item.type, "protocol" in item && item.protocol, "node" in item && item.node, "peer" in item && item.peer]
   ).join()
 
 /** What all events have. A group gets the time of its last item, so that a click shows the cluster after all of them. */
@@ -163,13 +175,15 @@ function describeGroup(group: Group): string {
   )
   const peer = "peer" in first ? first.peer : ""
   const node = "node" in first ? first.node : ""
+  const prefixes = nameOrCount(group.flatMap(listItems), "prefixes")
+  const protocol = "protocol" in first && first.protocol === "layer2" ? "layer 2" : "BGP"
   const texts: Partial<Record<SourcedHistoryEntry["type"], string>> = {
     "node-silent": `${sources} got no response from ${node}`,
     "node-responds": `${sources} got responses from ${node} again`,
     "pods-avoided": `${sources} began to avoid the Pods of ${node}`,
     "avoidance-ended": `${sources} stopped avoiding the Pods of ${node}`,
-    "announcement-started": `${sources} began to announce ${services} by BGP`,
-    "announcement-ended": `${sources} stopped announcing ${services} by BGP`,
+    "announcement-started": `${sources} began to announce ${services} by ${protocol}`,
+    "announcement-ended": `${sources} stopped announcing ${services} by ${protocol}`,
     "address-assigned": `${addresses} assigned to ${services}`,
     "address-kept": `${addresses} kept by ${services}`,
     "address-released": `${addresses} released by ${services}`,
@@ -178,6 +192,8 @@ function describeGroup(group: Group): string {
     "session-wanted": `${sources} began to want a BGP session to ${peer}`,
     "session-unwanted": `${sources} gave up the BGP session to ${peer}`,
     "routes-sent": `${sources} sent routes to ${peer}`,
+    "prefixes-sent": `${sources} sent ${prefixes} to ${peer}`,
+    "prefixes-withdrawn": `${sources} stopped advertising ${prefixes} to ${peer}`,
     "configuration-adopted": `${sources} loaded the configuration`,
     started: `${sources} started`,
   }

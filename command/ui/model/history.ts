@@ -1,25 +1,24 @@
 import { mergeHistories, type SourcedHistoryEntry } from "../../../actors/history/merge.ts"
-import { type HistoricalState, reconstructState } from "../../../actors/history/historical-state.ts"
 import { reconstructMoment } from "../../../actors/history/moment.ts"
 import { listSessionChanges } from "../../../actors/history/session-changes.ts"
 import type { Coverage } from "../../../actors/history/speakers.ts"
+import { trimEntries } from "../../../actors/history/trim.ts"
 import { filterTimelineItems, groupTimelineItems, listTimelineItems } from "./events.ts"
 import { listCoverage, tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
 import { type Daemon, type FoundDaemons, OnlyMetallbError } from "../../admin/connect/daemons.ts"
-import { memoize } from "../../../common/collections.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { estimateExhaustionMs } from "./forecast.ts"
+import { LiveRecords } from "./live-records.ts"
 import type { Timeline, ViewModel, BgpSessionHistory } from "./view-model.ts"
 import { buildPastViewModel } from "./past-view-model.ts"
 
 /** The event histories of all controllers and speakers, merged and kept up to date. */
 export interface MergedHistory {
-  /** Returns the latest `count` entries of the event history, oldest first. */
-  readonly newest: (count: number) => readonly SourcedHistoryEntry[]
+  /** Returns the entries, oldest first. */
+  readonly entries: () => readonly SourcedHistoryEntry[]
   /** Returns the events that match a search: the latest, or those around `atMs`. */
   readonly getTimeline: (search: string, isExact?: boolean, atMs?: number) => Timeline
-  /** Returns the state after the latest entry. */
-  readonly present: () => HistoricalState
+  readonly present: LiveRecords
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
   readonly model: (atMs: number, now: ViewModel) => ViewModel
   readonly sessions: () => readonly BgpSessionHistory[]
@@ -48,12 +47,9 @@ const discoveryIntervalMs = 30_000
 /** How soon the controller and speaker Pods are listed again after a history request fails. The Pod may have been replaced. */
 const discoveryRetryMs = 2_000
 
-/** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */
-export function watchHistory(
-  find: () => Promise<FoundDaemons>,
-  onEntries: (pending: readonly SourcedHistoryEntry[]) => void,
-): MergedHistory {
-  const startMs = Date.now()
+/** Long-polls the histories of all daemons, and calls `onChange` after each batch of new entries. */
+export function watchHistory(find: () => Promise<FoundDaemons>, onChange: () => void): MergedHistory {
+  const present = new LiveRecords()
   const following = new Set<string>()
   /** For each daemon, the cursor from which its next history request continues. */
   const next = new Map<string, string>()
@@ -66,6 +62,8 @@ export function watchHistory(
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
   let entries: readonly SourcedHistoryEntry[] = []
+  /** Set once older entries have been dropped. */
+  let keptMs: number | undefined
   let pending: HistoryResponse[] = []
   /** The daemons that wait for their first read. */
   let unread = 0
@@ -114,12 +112,14 @@ export function watchHistory(
         omitUndefined({
           subjects: [],
           after,
-          sinceMs: after === undefined && entries.length === maxKept ? entries[0]?.atMs : undefined,
+          sinceMs: after === undefined ? keptMs : undefined,
+          hasState: after === undefined && keptMs !== undefined,
           waitSeconds: after === undefined ? 0 : waitSeconds,
           signal: stopped.signal,
         }),
       )
       if (stopped.signal.aborted) break
+      if (present.setRead(name, typeof response !== "string")) onChange()
       if (typeof response === "string") {
         if (!errors.has(name) && lastHeardMs.has(name))
           heardMs.set(name, [...(heardMs.get(name) ?? []), lastHeardMs.get(name) ?? 0].slice(-maxFailures))
@@ -152,12 +152,17 @@ export function watchHistory(
     const added = mergeHistories(pending)
     for (const { daemon } of pending) merged.add(daemon.name)
     pending = []
-    entries = [...entries, ...added].toSorted((a, b) => a.atMs - b.atMs).slice(-maxKept)
-    onEntries(added.filter(({ atMs }) => atMs > startMs))
+    const all = [...entries, ...added].sort((a, b) => a.atMs - b.atMs)
+    entries = trimEntries(all, maxKept)
+    if (entries === all) present.add(added, all)
+    else {
+      keptMs = Math.max(keptMs ?? -Infinity, entries[0]?.atMs ?? 0)
+      present.reset(entries)
+    }
+    onChange()
   }
 
   function getCoverage(): readonly Coverage[] {
-    const keptMs = entries.length < maxKept ? -Infinity : (entries[0]?.atMs ?? 0)
     return listCoverage([...firstResponses.values()]).map(({ name, fromMs }) => {
       const unmergedMs = pending.find(({ daemon }) => daemon.name === name)?.history.entries[0]?.atMs
       const untilMs = unmergedMs ?? (errors.has(name) ? lastHeardMs.get(name) : undefined)
@@ -165,7 +170,7 @@ export function watchHistory(
       const isMerged = merged.has(name) || unmergedMs === undefined
       return omitUndefined({
         name,
-        fromMs: isMerged ? Math.max(fromMs, keptMs) : Infinity,
+        fromMs: isMerged ? Math.max(fromMs, keptMs ?? fromMs) : Infinity,
         untilMs,
         heardMs: heardMs.get(name),
       })
@@ -174,8 +179,8 @@ export function watchHistory(
 
   void discover()
   return {
-    newest: (count) => entries.slice(-count),
-    present: () => reconstructPresent(entries),
+    entries: () => entries,
+    present,
     getTimeline(search, isExact, atMs = Infinity) {
       const items = listTimelineItems(entries)
       const found = search === "" ? items : filterTimelineItems(items, search, isExact)
@@ -189,7 +194,7 @@ export function watchHistory(
     },
     model: (atMs, now) => buildPastViewModel(reconstructMoment(entries, getCoverage(), atMs), atMs, now),
     sessions: () =>
-      listSessionChanges(entries, getCoverage()).map(({ node, peer: router, changes }) => ({ node, router, changes })),
+      listSessionChanges(entries, getCoverage()).map(({ peer: router, ...rest }) => ({ ...rest, router })),
     subnets,
     fullInMs: (now) => estimateExhaustionMs(now, entries),
     stop() {
@@ -198,10 +203,6 @@ export function watchHistory(
     },
   }
 }
-
-const reconstructPresent = memoize((entries: readonly SourcedHistoryEntry[]) =>
-  reconstructState(entries, Number.POSITIVE_INFINITY),
-)
 
 /** Returns up to `count` items, of which half follow `atMs` if there are so many. They are sorted oldest first. */
 function sliceAround<T extends { readonly atMs: number }>(

@@ -72,32 +72,40 @@ function buildSessions(
   ]
 }
 
-function buildServices({ addresses, sessions }: Moment, isComplete: boolean, now: ViewModel): readonly ServiceModel[] {
-  const connected = new Set(sessions.flatMap(({ node, state }) => (state === "up" ? node : [])))
+function buildServices({ addresses }: Moment, isComplete: boolean, now: ViewModel): readonly ServiceModel[] {
   const present = new Map(now.services.map((service) => [service.key, service]))
-  const all = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
+  const all = [...addresses].flatMap(([ip, { services, layer2, bgp, routers }]) =>
     services.map((key) => ({
       key,
       part: {
         addresses: [ip],
         layer2: layer2 === undefined ? [] : [layer2],
-        bgp: bgp.filter((node) => connected.has(node)).sort(),
+        bgp,
+        routers: Object.keys(routers).sort(),
       },
     })),
   )
   return [...Map.groupBy(all, ({ key }) => key)]
     .map(([key, own]) => {
       const parts = own.map(({ part }) => part)
-      const collect = (field: "addresses" | "layer2" | "bgp") => [...new Set(parts.flatMap((part) => part[field]))]
-      const [ips, layer2, bgp] = [collect("addresses"), collect("layer2"), collect("bgp")]
+      const collect = (field: "addresses" | "layer2" | "bgp" | "routers") => [
+        ...new Set(parts.flatMap((part) => part[field])),
+      ]
+      const [ips, layer2, bgp, routers] = [collect("addresses"), collect("layer2"), collect("bgp"), collect("routers")]
       // The history does not say which addresses were additional, so they are told apart only if their nodes differ.
-      const isEqual = parts.every((part) => part.layer2.length === layer2.length && part.bgp.length === bgp.length)
+      const isEqual = parts.every(
+        (part) =>
+          part.layer2.length === layer2.length &&
+          part.bgp.length === bgp.length &&
+          part.routers.length === routers.length,
+      )
       return omitUndefined<ServiceModel>({
         key,
         addresses: ips,
         pool: present.get(key)?.addresses.some((ip) => ips.includes(ip)) ? present.get(key)?.pool : undefined,
         layer2,
         bgp,
+        routers: routers.length > 0 ? routers : undefined,
         parts: isEqual ? undefined : parts,
         problem:
           isComplete && layer2.length + bgp.length === 0 ? "not announced by any node that has records" : undefined,

@@ -107,7 +107,7 @@ export interface ServiceModel {
   readonly bgp: readonly string[]
   /** The BGP peers that get the Service over a session that is up, if they are known. */
   readonly routers?: readonly string[]
-  /** The announcers of the main addresses, and of each additional one. Absent without those. The fields above have all. */
+  /** The announcers of the main addresses, and of each one that is additional or differs. Absent without those. The fields above have all. */
   readonly parts?: readonly (Pick<ServiceModel, "addresses" | "layer2" | "bgp" | "routers"> & {
     readonly hasProblem?: boolean
   })[]
@@ -222,6 +222,8 @@ export interface BgpSessionHistory {
   readonly router: string
   /** Oldest first. */
   readonly changes: readonly { readonly atMs: number; readonly state: "up" | "down" | "unknown" }[]
+  /** The times at which it was lost, oldest first. */
+  readonly lossesMs: readonly number[]
 }
 
 /** A fault that can be injected in a lab. */

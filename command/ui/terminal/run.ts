@@ -5,7 +5,7 @@ import type { ServiceScope } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { describeSystemError } from "../../../common/output.ts"
 import { watchCluster } from "../model/cluster.ts"
-import { toTimelineEvents } from "../model/events.ts"
+import { groupTimelineItems, listTimelineItems } from "../model/events.ts"
 import { renderScreen, type ScreenContent } from "./screen.ts"
 import { openTerminal } from "./terminal.ts"
 import { initialViewState, applyKey } from "./view-state.ts"
@@ -73,7 +73,8 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, extensio
       const startMs = performance.now()
       timer = undefined
       if (isStale && followed.isComplete()) {
-        const events = toTimelineEvents(followed.past.newest(maxEntries).filter(({ atMs }) => atMs > oldestMs))
+        const items = listTimelineItems(followed.past.entries()).slice(-maxEntries)
+        const events = groupTimelineItems(items.filter(({ atMs }) => atMs > oldestMs))
         content = { ...content, model: followed.model(), events }
         isStale = false
       }

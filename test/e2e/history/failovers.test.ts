@@ -70,7 +70,7 @@ async function history(lab: TestLab, ip: string): Promise<readonly SourcedHistor
 /** Asserts that the history dates each change that the client saw after the one before it, and before the next. */
 function agrees(t: ExecutionContext, client: Prober, ip: string, entries: readonly SourcedHistoryEntry[]): void {
   const wallMs = Date.now() - monotonicMs()
-  const answers = (atMs: number) => reconstructState(entries, atMs).addresses.get(ip)?.layer2
+  const answers = (atMs: number) => reconstructState(entries, atMs).addresses.get(ip)?.current?.node
   const moves = entries.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))
   // When a leader returns, both nodes answer until the hand-over ends. Its first reply counts.
   const stableChanges = client.changes.filter(({ atMs }, i) => (client.changes[i + 1]?.atMs ?? Infinity) - atMs > 200)

@@ -161,14 +161,13 @@ export const productionHistory: readonly SourcedHistoryEntry[] = [
       reason: "hold timer expired",
     }),
   ),
-  ...liveNodes.slice(2).map(
-    (by, i): SourcedHistoryEntry => ({
-      atMs: Date.now() - 90_000 + i,
-      component: "speaker",
-      by,
-      type: "taken-over",
-      from: deadNode,
-      ips: [`192.0.2.${100 + i}`],
-    }),
-  ),
+  ...liveNodes.slice(2).flatMap((by, i): SourcedHistoryEntry[] => {
+    const common = { atMs: Date.now() - 90_000 + i, component: "speaker", by } as const
+    const ips = [`192.0.2.${100 + i}`]
+    return [
+      { ...common, type: "recording-started" },
+      { ...common, type: "taken-over", from: deadNode, ips },
+      { ...common, type: "answers-started", ips },
+    ]
+  }),
 ]

@@ -7,9 +7,12 @@ export function describeHolders(service: ServiceModel, { nodes }: ViewModel): st
   const isUnknown = (node: string) => nodes.some(({ name, speaker }) => name === node && speaker === "no-records")
   return splitService(service)
     .map(({ addresses, layer2, bgp, problem }) => {
+      const senders = bgp.map((node) => (isUnknown(node) ? `${node} (last known)` : node))
       const ways = [
         ...layer2.map((node) => (isUnknown(node) ? `last known on ${node}` : `on ${node}`)),
-        ...(bgp.length > 0 ? [`by BGP from ${bgp.length > 3 ? formatCount(bgp.length, "node") : bgp.join(", ")}`] : []),
+        ...(bgp.length > 0
+          ? [`by BGP from ${bgp.length > 3 ? formatCount(bgp.length, "node") : senders.join(", ")}`]
+          : []),
       ]
       return `${addresses.join(", ")} ${ways.join(", and ") || (problem ?? "on an unknown node, if any")}`.trim()
     })

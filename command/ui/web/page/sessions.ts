@@ -80,16 +80,14 @@ interface FlapsProps {
 }
 
 /** Draws when a BGP session was up and down in the last 24 hours. What is unknown stays blank. */
-function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
+function Flaps({ past: { changes, lossesMs }, nowMs, isUp }: FlapsProps) {
   const fromMs = nowMs - shownMs
   const parts = changes.flatMap(({ atMs, state }, i) => {
     const begin = Math.max(fromMs, atMs)
     const end = changes[i + 1]?.atMs ?? nowMs
     return end <= fromMs ? [] : [{ x: (begin - fromMs) / shownMs, width: (end - begin) / shownMs, state }]
   })
-  const losses = changes.filter(
-    ({ atMs, state }, i) => state !== "up" && changes[i - 1]?.state === "up" && atMs >= fromMs,
-  ).length
+  const losses = lossesMs.filter((atMs) => atMs >= fromMs).length
   const unknownMs = shownMs * parts.reduce((sum, { state, width }) => sum + (state === "unknown" ? width : 0), 0)
   const summary =
     losses === 0 ? (isUp ? "never lost" : "down now") : `lost ${losses === 1 ? "once" : `${losses} times`}`

@@ -15,7 +15,7 @@ const createHistory = (name: string, nowMs: number, ageMs: number): History => (
   oldestMs: nowMs - ageMs,
   next: "",
   subnets: [],
-  entries: [],
+  entries: [{ atMs: nowMs - ageMs, type: "recording-started" }],
 })
 
 /** Asks a speaker whose records begin two hours ago. */

@@ -15,7 +15,12 @@ const addresses = [10, 11, 12].map((host) => ip(`192.0.2.${host}`))
 const stepMs = 500
 
 function startRecording(seed: number) {
-  const it = cluster(seed, { addresses, nodeWatch: true, speakerOf: () => ({ history: historyRef }) })
+  const it = cluster(seed, {
+    addresses,
+    nodeWatch: true,
+    layer2: { isRecorded: true },
+    speakerOf: () => ({ history: historyRef }),
+  })
   const { clock } = it.sim.environment("recorder", { addresses: ["10.0.0.101"] })
   const entries: SourcedHistoryEntry[] = []
   const record = (by: string, entry: HistoryEntry) => entries.push({ ...entry, by, component: "speaker" })
@@ -26,7 +31,10 @@ function startRecording(seed: number) {
     const append = (lines: readonly string[]) => lines.forEach((line) => record(host, JSON.parse(line) as HistoryEntry))
     const files = { read: async () => ({ lines: [], characters: 0 }), append, rotate() {}, async flush() {}, lost: 0 }
     it.systemOf(host).spawn({ id: "history", actor: historyActor, config: { maxEntries: 10_000, files } })
-    record(host, { atMs: clock.wallMs(), type: "started", version: "1" })
+    it.systemOf(host).send(historyRef, {
+      kind: "entry",
+      entry: { atMs: clock.wallMs(), type: "started", version: "1" },
+    })
   }
 
   async function watch(forMs: number): Promise<void> {
@@ -51,6 +59,7 @@ function startRecording(seed: number) {
     ],
     pause: (host) => [() => network.pause(host), 12_000, () => network.resume(host)],
     "dead switch port": (host) => [() => network.partition(host), 20_000, () => network.heal(host)],
+    "cut gossip": (host) => [() => it.cutGossip(host), 30_000, it.mendGossip],
     "cut link": (host) => [
       () => network.setLink(host, "eth0", false),
       20_000,
@@ -63,7 +72,9 @@ function startRecording(seed: number) {
 /** A record is made when a fault is noticed, so only moments count around which the client saw no change for 3 s. */
 const calmSteps = 3_000 / stepMs
 
-for (const fault of ["power loss", "crash", "upgrade", "pause", "dead switch port", "cut link"])
+const nightlyFaults = isNightly ? ["cut gossip"] : []
+
+for (const fault of ["power loss", "crash", "upgrade", "pause", "dead switch port", "cut link", ...nightlyFaults])
   test(`through the fault "${fault}", the timeline has each address where the client found it, and each move once`, async (t) => {
     const property = fc.property(fc.nat(), fc.nat(2), async (seed, victim) => {
       const { hosts, start, watch, faults, entries, samples } = startRecording(seed)
@@ -85,7 +96,7 @@ for (const fault of ["power loss", "crash", "upgrade", "pause", "dead switch por
         )
         const drawn = calm.map(({ atMs }) => ({
           atMs,
-          node: reconstructState(sorted, atMs).addresses.get(address)?.layer2,
+          node: reconstructState(sorted, atMs).addresses.get(address)?.current?.node,
         }))
         const turns = seen.filter((node) => hosts.includes(node)).filter((node, at, all) => node !== all[at - 1])
         const told = listTimelineItems(sorted).flatMap((item) =>

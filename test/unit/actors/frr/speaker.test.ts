@@ -1,9 +1,11 @@
 import test, { type ExecutionContext } from "ava"
+import { type ActivityUpdate, prefixesTopic } from "../../../../actors/history/activity.ts"
 import type { SpeakerConfig } from "../../../../actors/speaker.ts"
 import type { PasswordReader } from "../../../../actors/peers/sessions.ts"
 import type { BGPPeerSpec } from "../../../../config/objects.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import { toFrrConfigurationSpec } from "../../../../protocols/frr/object.ts"
+import type { Actor } from "../../../../supervision/actor.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { put } from "../../../support/speaker/harness.ts"
 import { speakerWithFrr } from "./speaker.ts"
@@ -149,4 +151,26 @@ test("a speaker awaits FRR only while it has a peer that FRR has not loaded", as
   t.true(await awaitsFrr())
   await it.change((cluster) => cluster.configure({ peers: [] }))
   t.is(await awaitsFrr(), undefined)
+})
+
+test("the history learns which prefixes FRR announces on a session that is up", async (t) => {
+  const it = await started(t)
+  const changes: ActivityUpdate["changes"][number][] = []
+  const reader: Actor<undefined, void, ActivityUpdate> = {
+    kind: "reader",
+    start: (_, context) => context.subscribe(prefixesTopic),
+    receive: (_, update) => void changes.push(...update.changes),
+  }
+  it.system.spawn({ id: "reader", actor: reader, config: undefined })
+  await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
+  await it.change((cluster) => put(cluster, "late", "192.0.2.2"))
+
+  for (const state of ["active", "established", "idle"] as const) {
+    it.frrHost.report({ sessions: new Map([["10.0.0.254", { state }]]), announced: new Set(["192.0.2.1/32"]) })
+    await it.pass(200)
+  }
+  t.deepEqual(changes, [
+    { group: "router", added: ["192.0.2.1/32"], removed: [] },
+    { group: "router", added: [], removed: ["192.0.2.1/32"], reason: "the BGP session has ended" },
+  ])
 })

@@ -12,7 +12,7 @@ export async function speakerWithFrr(frr: NonNullable<SpeakerConfig["frr"]>) {
   const nothing = { kind: "nothing", start: () => undefined, receive: () => undefined }
   const threads = {
     layer2: { kind: "inline", actor: nothing, config: undefined },
-    bgp: { kind: "inline", actor, config: { host: frrHost.host } },
+    bgp: { kind: "inline", actor, config: { host: frrHost.host, isRecorded: true } },
   } as const
   return { ...(await speaker({ gossip: "off", threads, frr })), frrHost }
 }

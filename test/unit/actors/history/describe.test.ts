@@ -60,7 +60,6 @@ test("a speaker's events are described in order", async (t) => {
     "charlie advertises 192.0.2.1 for default/web over BGP: 192.0.2.1/32 through bgp",
     "charlie wants a BGP session to router (10.0.0.254)",
     "charlie establishes a BGP session to router (10.0.0.254)",
-    "charlie advertises 1 route to router (10.0.0.254)",
     'charlie rejects a new configuration and keeps the last valid one: configuration error: CIDR "192.0.2.0/28" in pool "twice" overlaps with already defined CIDR "192.0.2.0/24"',
     "charlie loses the BGP session to router (10.0.0.254): hold timer expired",
     "charlie withdraws 192.0.2.1 for default/web from BGP: the Service does not exist",

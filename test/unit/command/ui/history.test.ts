@@ -85,7 +85,7 @@ test("the first histories of many daemons are merged in few steps, and none is l
     async () => ({ daemons, missing: [] }),
     () => {
       merges++
-      if (past.newest(count).length === count) complete.resolve()
+      if (past.entries().length === count) complete.resolve()
     },
   )
   t.teardown(past.stop)

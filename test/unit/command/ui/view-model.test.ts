@@ -1,5 +1,6 @@
 import test from "ava"
 import type { SpeakerStatus } from "../../../../actors/announcer/messages.ts"
+import type { SourcedHistoryEntry } from "../../../../actors/history/merge.ts"
 import { createObjectSet } from "../../../../command/admin/manifests/objects.ts"
 import {
   filterTimelineItems,
@@ -7,8 +8,7 @@ import {
   listTimelineItems,
   toTimelineEvents,
 } from "../../../../command/ui/model/events.ts"
-import { TakeoverTracker } from "../../../../command/ui/model/takeovers.ts"
-import type { Layer2Announcer } from "../../../../command/ui/model/takeovers.ts"
+import { LiveRecords } from "../../../../command/ui/model/live-records.ts"
 import { buildViewModel } from "../../../../command/ui/model/build-view-model.ts"
 import type { JsonObject } from "../../../../common/json.ts"
 
@@ -45,9 +45,20 @@ const session = (bgpStatus: string): JsonObject => ({
 
 const rules = { cluster: "test", installNamespace, loadBalancerClass: "", atMs: 0, subnets: new Map() }
 
-function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2Announcer> = new Map()) {
+function seen(objects: readonly JsonObject[], records = new LiveRecords()) {
   const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
-  return buildViewModel(createObjectSet(all, installNamespace), { ...rules, answering }).services[0]
+  return buildViewModel(createObjectSet(all, installNamespace), { ...rules, answering: new Map(), records }).services[0]
+}
+
+const ips = ["192.0.2.200"]
+const by = (node: string, entry: object) =>
+  ({ atMs: 0, component: "speaker", by: node, ...entry }) as SourcedHistoryEntry
+const recording = ["node-1", "node-2", "node-3"].map((node) => by(node, { type: "recording-started" }))
+
+function record(...entries: readonly SourcedHistoryEntry[]): LiveRecords {
+  const [records, all] = [new LiveRecords(), [...recording, ...entries]]
+  records.add(all, all)
+  return records
 }
 
 test("the model gives the reason why a Service is unreachable", (t) => {
@@ -67,34 +78,56 @@ test("the model gives the reason why a Service is unreachable", (t) => {
 })
 
 test("a take-over is shown before its status object is written", (t) => {
-  const moves = new TakeoverTracker(() => undefined)
   const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
-  const by = { component: "speaker", by: "node-2" } as const
-  moves.record([{ ...by, atMs: 1, type: "taken-over", ips: ["192.0.2.200"], from: "node-1", reason: "it died" }])
-  t.like(seen(objects, moves.answering), { layer2: ["node-2"], takeoverReason: "it died", problem: undefined })
-  moves.record([{ ...by, atMs: 2, type: "handed-back", ips: ["192.0.2.200"], to: "node-1" }])
-  t.deepEqual(seen(objects, moves.answering)?.layer2, ["node-1"])
-  moves.onStatusWritten(["192.0.2.200"], "node-1")
-  t.is(moves.answering.size, 0)
+  const records = record(
+    by("node-2", { type: "taken-over", ips, from: "node-1", reason: "it died" }),
+    by("node-2", { type: "answers-started", ips }),
+  )
+  t.like(seen(objects, records), { layer2: ["node-2"], takeoverReason: "it died", problem: undefined })
+})
+
+test("the records outrank a status object, unless they cannot be read", (t) => {
+  const objects = [speaker("node-1", true), addressed, status("ServiceL2Status", { node: "node-2" })]
+  const records = record(by("node-1", { type: "answers-started", ips }))
+  const first = seen(objects, records)
+  t.deepEqual(first?.layer2, ["node-1"])
+  records.setRead("node-3", false)
+  t.is(seen(objects, records)?.layer2, first?.layer2, "an unchanged Service keeps its identity")
+  for (const node of ["node-1", "node-2"]) records.setRead(node, false)
+  t.deepEqual(seen(objects, records)?.layer2, ["node-2"])
 })
 
 test("during a stand-in, the Service is announced and stays on its node", (t) => {
-  const moves = new TakeoverTracker(() => undefined)
-  const ips = ["192.0.2.200"]
-  const show = (...written: readonly string[]) =>
-    seen(
-      [speaker("node-1", false), addressed, ...written.map((node) => status("ServiceL2Status", { node }))],
-      moves.answering,
-    )
-  moves.record([{ component: "speaker", by: "node-2", atMs: 1, type: "stood-in", ips, node: "node-1" }])
-  t.like(show("node-1"), { layer2: ["node-1"], problem: undefined })
-  moves.onStatusDeleted(ips, "node-1")
-  t.like(show(), { layer2: ["node-1"], problem: undefined })
-  // Gossip has elected the stand-in by now.
-  moves.onStatusWritten(ips, "node-2")
-  t.like(show("node-2"), { layer2: ["node-1"], problem: undefined })
-  moves.onStatusWritten(ips, "node-1")
-  t.is(moves.answering.size, 0)
+  const records = record(by("node-2", { type: "answers-started", ips, owner: "node-1" }))
+  for (const written of [["node-1"], [], ["node-2"]]) {
+    const statuses = written.map((node) => status("ServiceL2Status", { node }))
+    t.like(seen([speaker("node-1", false), addressed, ...statuses], records), {
+      layer2: ["node-1"],
+      problem: undefined,
+    })
+  }
+})
+
+test("a Service is not announced just because another one with its address is", (t) => {
+  const records = record(
+    by("node-2", { type: "announcement-started", protocol: "layer2", service: "default/dns", ips }),
+    by("node-2", { type: "answers-started", ips }),
+  )
+  const other = status("ServiceL2Status", { node: "node-2", serviceName: "dns" })
+  t.like(seen([addressed, other], records), { problem: "not announced by any node" })
+})
+
+test("an IPv6 address is not on a router that gets only IPv4", (t) => {
+  const dual = web({ loadBalancer: { ingress: [{ ip: "192.0.2.200" }, { ip: "2001:db8::1" }] } })
+  const records = record(
+    by("node-2", { type: "prefixes-sent", peer: "both", prefixes: ["192.0.2.200/32", "2001:db8::1/128"] }),
+    by("node-2", { type: "prefixes-sent", peer: "old", prefixes: ["192.0.2.200/32"] }),
+  )
+  const { parts } = seen([dual, status("ServiceBGPStatus", { node: "node-2", peers: ["both", "old"] })], records) ?? {}
+  t.deepEqual(
+    parts?.map(({ addresses, routers }) => `${addresses.join()} ${routers?.join() ?? ""}`),
+    ["192.0.2.200 both,old", "2001:db8::1 both"],
+  )
 })
 
 test("nodes with addresses in one subnet share a segment, regardless of their other interfaces", (t) => {
@@ -161,39 +194,27 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
   t.deepEqual(speakers(ahead, speaker("node-2", false)), ["ready", "not-ready", "ready"], "the writer is gone")
 })
 
-test("a stand-in that wins the election is not said to announce, until it has taken over", (t) => {
-  const common = { atMs: 0, component: "speaker", by: "node-2", ips: ["192.0.2.200"] } as const
-  const stood = { ...common, type: "stood-in", node: "node-1" } as const
-  const won = { ...common, type: "announcement-started", service: "default/web", protocol: "layer2" } as const
-  const lost = { ...won, type: "announcement-ended" } as const
-  const tell = (...entries: Parameters<typeof toTimelineEvents>[0]) =>
-    toTimelineEvents(entries)
-      .map(({ text }) => text)
-      .join()
-  t.notRegex(tell(stood, won, { ...won, service: "default/dns" }, lost), /announc/)
-  t.notRegex(tell(won, stood, lost), /announc/)
-  t.regex(tell(stood, { ...common, type: "taken-over", from: "node-1" }, won), /failed over from node-1 to node-2$/)
+const tell = (...entries: readonly SourcedHistoryEntry[]) => toTimelineEvents(entries).map(({ text }) => text)
+const won = { type: "announcement-started", service: "default/web", protocol: "layer2", ips }
+
+test("the timeline tells moves, and elections only of a speaker that records nothing else", (t) => {
+  const answers = (node: string) => by(node, { type: "answers-started", ips })
+  t.deepEqual(tell(...recording, answers("node-2"), by("node-1", won), answers("node-3")), [
+    "node-2 began to announce 192.0.2.200 by layer 2",
+    "192.0.2.200 moved from node-2 to node-3",
+  ])
+  t.deepEqual(tell(by("node-1", won)), ["node-1 announces 192.0.2.200 for default/web"])
 })
 
-test("two nodes share a line for their announcements, unless these are of one Service by layer 2", (t) => {
-  const tell = (protocol: "layer2" | "bgp", service: string) => {
-    const common = {
-      atMs: 0,
-      component: "speaker",
-      type: "announcement-started",
-      protocol,
-      ips: ["192.0.2.200"],
-    } as const
-    return toTimelineEvents([
-      { ...common, by: "node-2", service: "default/web" },
-      { ...common, by: "node-3", service },
-    ])
-  }
-  t.like(tell("bgp", "default/web"), [{ text: "node-2 and node-3 began to announce default/web by BGP" }])
-  t.like(tell("layer2", "default/web"), [
-    { text: "node-2 began to announce 192.0.2.200 by layer 2" },
-    { text: "192.0.2.200 moved from node-2 to node-3" },
-  ])
+test("two nodes share a line for their announcements", (t) => {
+  const entries = ["node-2", "node-3"].map((node) => by(node, { ...won, protocol: "bgp" }))
+  t.deepEqual(tell(...entries), ["node-2 and node-3 began to announce default/web by BGP"])
+})
+
+test("the events of a Service include the loss of its routes", (t) => {
+  const lose = (prefix: string) => by("node-1", { type: "prefixes-withdrawn", peer: "tor", prefixes: [prefix] })
+  const items = [by("node-1", { ...won, protocol: "bgp" }), lose("192.0.2.0/24"), lose("192.0.2.201/32")]
+  t.deepEqual(filterTimelineItems(items, "default/web", true), items.slice(0, 2))
 })
 
 test("a Service is announced while a speaker says that it stands in", (t) => {
@@ -253,7 +274,7 @@ test("a node with the exclude label is marked, unless the speakers ignore that l
 })
 
 test("the timeline's filter takes a part of a name, unless something has exactly that name", (t) => {
-  const common = { component: "speaker", by: "node-1", type: "announcement-started", protocol: "layer2" } as const
+  const common = { component: "speaker", by: "node-1", type: "announcement-started", protocol: "bgp" } as const
   const items = listTimelineItems([
     { ...common, atMs: 0, service: "shop/web", ips: ["192.0.2.2"] },
     { ...common, atMs: 9_000, service: "shop/web-2", ips: ["192.0.2.20"] },
@@ -263,14 +284,4 @@ test("the timeline's filter takes a part of a name, unless something has exactly
   for (const text of ["shop/web", "192.0.2.2", "192.0.2.2:80", "svc/shop/web", "shop/web node-1"])
     t.deepEqual(find(text), ["shop/web"], text)
   t.deepEqual(filterTimelineItems(items, "shop/w", true), [], "the details of a Service show no other's events")
-})
-
-test("a hand-over that is recorded after its status was written ends with that status", async (t) => {
-  const changed = Promise.withResolvers<void>()
-  const tracker = new TakeoverTracker(() => void (tracker.answering.size === 0 && changed.resolve()))
-  const ips = ["192.0.2.200"]
-  tracker.record([{ atMs: 0, component: "speaker", by: "node-2", type: "handed-over", ips, to: "node-1" }])
-  tracker.onStatusDeleted(ips, "node-1")
-  t.timeout(20_000)
-  await t.notThrowsAsync(changed.promise)
 })
