@@ -4,9 +4,10 @@ import { coversAny, isBookkeeping, isLayer2Step, listItems, listMentionedNames }
 import { listMoves, type Move } from "../../../actors/history/moves.ts"
 import { memoize } from "../../../common/collections.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { getIpFamily, ipToNumber, parseIp } from "../../../protocols/ip.ts"
 import { formatList, pluralize } from "../../../diagnosis/text.ts"
-import { parseSearch, problemSearchTerm } from "./search.ts"
-import type { TimelineEvent } from "./view-model.ts"
+import { createPrefixTest, nameNodes, parseSearch, problemSearchTerm } from "./search.ts"
+import type { PoolModel, TimelineEvent, ViewModel } from "./view-model.ts"
 
 /** History entries of the same type that occur within this time are shown as one event in the timeline. */
 const groupWithinMs = 2_000
@@ -60,20 +61,42 @@ const listNames = (item: Item): readonly string[] =>
     ? [item.ip, ...item.services, item.from ?? "", item.to ?? ""]
     : [item.by, formatEntrySource(item), ...listMentionedNames(item)]
 
+/** Returns a test for the addresses, and the prefixes by their first one, that lie in the pool. */
+function createPoolTest({ ranges }: PoolModel): (item: string) => boolean {
+  return (item) => {
+    const ip = parseIp(item.split("/")[0] ?? "")
+    return ranges.some(({ first: text, length }) => {
+      const first = parseIp(text)
+      if (ip === undefined || first === undefined || getIpFamily(ip) !== getIpFamily(first)) return false
+      const offset = ipToNumber(ip) - ipToNumber(first)
+      return offset >= 0 && offset < length
+    })
+  }
+}
+
 const listAddressesOf = (item: Item, service: string): readonly string[] =>
   "service" in item && item.service === service && "ips" in item ? item.ips : []
 
 /**
- * Selects what is about all the addresses, Services, nodes and routers of a search. If nothing has a word as its name, a part of
- * a name counts, unless `isExact` is set.
+ * Selects what is about all the addresses, prefixes, Services, pools, nodes and routers of a search. If nothing has a word as
+ * its name, a part of a name counts, unless `isExact` is set. The history knows no pools and no addresses of nodes, so `now` does.
  */
-export function filterTimelineItems(items: readonly Item[], search: string, isExact = false): readonly Item[] {
-  const words = isExact ? [{ text: search }] : parseSearch(search)
+export function filterTimelineItems(
+  items: readonly Item[],
+  search: string,
+  isExact = false,
+  now: Pick<ViewModel, "nodes" | "pools"> = { nodes: [], pools: [] },
+): readonly Item[] {
+  const words = isExact ? [{ text: search }] : parseSearch(nameNodes(search, now.nodes))
   const tests = words.map(({ text }) => {
     if (text === problemSearchTerm) return (item: Item) => (item.type === "move" ? item.isFailover : bad.has(item.type))
+    const pool = now.pools.find(({ name }) => name === text)
+    const isInside = pool === undefined ? createPrefixTest(text) : createPoolTest(pool)
     const addresses = [text, ...new Set(items.flatMap((item) => listAddressesOf(item, text)))]
     const hasName = (item: Item) =>
-      listNames(item).includes(text) || ("prefixes" in item && item.prefixes.some((one) => coversAny(one, addresses)))
+      listNames(item).includes(text) ||
+      (isInside !== undefined && (item.type === "move" ? [item.ip] : listItems(item)).some(isInside)) ||
+      ("prefixes" in item && item.prefixes.some((one) => coversAny(one, addresses)))
     return isExact || items.some(hasName)
       ? hasName
       : (item: Item) => listNames(item).some((name) => name.includes(text))

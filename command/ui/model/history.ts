@@ -17,7 +17,7 @@ export interface MergedHistory {
   /** Returns the entries, oldest first. */
   readonly entries: () => readonly SourcedHistoryEntry[]
   /** Returns the events that match a search: the latest, or those around `atMs`. */
-  readonly getTimeline: (search: string, isExact?: boolean, atMs?: number) => Timeline
+  readonly getTimeline: (search: string, isExact?: boolean, atMs?: number, now?: ViewModel) => Timeline
   readonly present: LiveRecords
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
   readonly model: (atMs: number, now: ViewModel) => ViewModel
@@ -181,9 +181,9 @@ export function watchHistory(find: () => Promise<FoundDaemons>, onChange: () => 
   return {
     entries: () => entries,
     present,
-    getTimeline(search, isExact, atMs = Infinity) {
+    getTimeline(search, isExact, atMs = Infinity, now) {
       const items = listTimelineItems(entries)
-      const found = search === "" ? items : filterTimelineItems(items, search, isExact)
+      const found = search === "" ? items : filterTimelineItems(items, search, isExact, now)
       const events = groupTimelineItems(sliceAround(found, atMs, maxGrouped))
       return {
         events: sliceAround(events, atMs, maxShown).toReversed(),

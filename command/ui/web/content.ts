@@ -72,7 +72,8 @@ export async function startDashboardContent(
 
   return {
     model: updates.after,
-    past: past.getTimeline,
+    past: (search, isExact, atMs) =>
+      past.getTimeline(search, isExact, atMs, search === "" || isExact ? undefined : buildModel()),
     modelAt: (atMs) => past.model(atMs, buildModel()),
     sessionHistories: past.sessions,
     fullInMs: () => past.fullInMs(buildModel()),

@@ -61,7 +61,7 @@ test("while the command does not answer, the page says since when, and gives no 
   thawed = frozen.promise
   await page
     .getByRole("status")
-    .getByText(/^Stale since \d\d:\d\d:\d\d\. No answer/)
+    .getByText(/^Stale since \d\d:\d\d:\d\d\. No answer.*open its new URL/)
     .waitFor()
   t.is(await page.locator(".headline, .problems").count(), 0)
   frozen.resolve()
@@ -264,7 +264,7 @@ test("in the past, the search marks a node, the details and the header say what 
   await page.locator('.node-row.selected[data-node="worker-02"]').waitFor()
   t.regex(await page.locator("header").innerText(), /Now:/)
   await page.getByText("event 400", { exact: true }).waitFor()
-  await page.getByRole("link", { name: "zoo/last" }).click()
+  await page.getByRole("link", { name: "zoo/last", exact: true }).click()
   t.regex(await page.locator(".details").innerText(), /At .*\s+192.0.2.10 on worker-02\s+Now[^]*worker-01/)
 
   await page.goto(`${base}#/timeline?at=yesterday`)
@@ -353,4 +353,58 @@ test("the timeline says that its events are loading", async (t) => {
   await page.route(/\/past\?/, () => undefined)
   await page.keyboard.press("5")
   await t.notThrowsAsync(page.locator(".then").getByText("Loading the events …").waitFor({ timeout: 10_000 }))
+})
+
+function serve(t: ExecutionContext, other: ViewModel): Pick<DashboardContent, "model"> {
+  const updates = startViewModelUpdates(() => other)
+  updates.touch()
+  t.teardown(updates.stop)
+  return { model: updates.after }
+}
+
+test("with five nodes, the map shows the addresses of a few Services, and labels its numbers", async (t) => {
+  const routed = { key: "zoo/routed", addresses: ["198.51.100.1"], layer2: [], bgp: ["worker-01"] }
+  const { page } = await start(t, () =>
+    serve(t, { ...model, nodes: model.nodes.slice(0, 5), services: [last, routed] }),
+  )
+  await page.locator('[data-node="worker-01"] + * [data-ip="192.0.2.10"]').waitFor()
+  await page.locator('[data-router="tor-a"] [data-ip="198.51.100.1"]').waitFor()
+  t.regex(await page.locator('[data-node="worker-01"]').innerText(), /1 L2\s+1 BGP/)
+  t.deepEqual(await findDamagedWords(page, ".map"), [])
+})
+
+test("the moment in a URL may have a time zone", async (t) => {
+  const asked = Promise.withResolvers<number>()
+  const { page, base } = await start(t, () => ({ modelAt: (atMs) => (asked.resolve(atMs), modelAt(atMs)) }))
+  await page.goto(`${base}#/timeline?at=2026-01-02T03:04:05+01:00`)
+  t.is(await asked.promise, Date.UTC(2026, 0, 2, 2, 4, 5))
+})
+
+test("a session that is down says for how long", async (t) => {
+  const { node = "", router = "" } = model.sessions.find(({ up }) => !up) ?? {}
+  const lostMs = Date.now() - 3.5 * 3_600_000
+  const changes = [
+    { atMs: 0, state: "up" },
+    { atMs: lostMs, state: "down" },
+  ] as const
+  const { page, base } = await start(t, () => ({
+    sessionHistories: () => [{ node, router, changes, lossesMs: [lostMs] }],
+  }))
+  await page.goto(`${base}#/sessions`)
+  t.regex(await page.getByRole("row").filter({ hasText: "lost once" }).innerText(), /Down.*\s3h/s)
+})
+
+test("at 1280 px, one long name leaves the other columns whole", async (t) => {
+  const long = { ...last, key: `${"namespace-".repeat(6)}one/${"long-name-".repeat(6)}one`, pool: "datacenter-north" }
+  const { page, base } = await start(t, () =>
+    serve(t, { ...model, services: [...model.services.map((one) => ({ ...one, pool: long.pool })), long] }),
+  )
+  await page.goto(`${base}#/services`)
+  await page.locator(".all .row").first().waitFor()
+  t.deepEqual(await findDamagedWords(page, ".rows"), [])
+  const cells = page.locator(".all .row > :nth-child(5), .all .row > :nth-child(6):not(.problem)")
+  const wrapped = await cells.evaluateAll((all) =>
+    all.flatMap((cell) => (cell.clientHeight > 20 ? cell.textContent : [])),
+  )
+  t.deepEqual(wrapped, [])
 })

@@ -41,7 +41,7 @@ export async function requestApi<T>(path: string, options: RequestOptions = {}):
     .then(async (response) => ({ status: response.status, text: await response.text() }))
     .catch(() => {
       const fault = signal.aborted ? "No answer." : "Disconnected."
-      throw new RequestError(`${fault} Is troupe dashboard still running?`)
+      throw new RequestError(`${fault} Is troupe dashboard still running? If you start it again, open its new URL.`)
     })
   if (status === 204) return undefined
   if (status === 200) return JSON.parse(text) as T

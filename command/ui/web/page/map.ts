@@ -22,7 +22,7 @@ interface MapProps extends Omit<ServiceFocus, "isCompact"> {
 
 /** Up to this size, nodes are cards below the routers. Beyond it, they are rows to the left and right of the routers. */
 const maxCards = { nodes: 4, routers: 3 }
-/** With more Services, a card shows the number of its addresses until the user clicks it. */
+/** With more Services, a node or router shows the number of its addresses until the user clicks it. */
 const maxListed = 12
 
 /** Shows routers, nodes, their addresses, and the BGP sessions between them. */
@@ -31,7 +31,7 @@ export function MapView({ model, order = [], report, view, selected, highlighted
   const isLarge = nodes.length > maxCards.nodes || routers.length > maxCards.routers
   const focus: ServiceFocus = {
     view,
-    isCompact: isLarge || services.length > maxListed,
+    isCompact: services.length > maxListed,
     ...(selected && { selected }),
     ...(highlighted && { highlighted }),
   }
@@ -56,7 +56,7 @@ export function MapView({ model, order = [], report, view, selected, highlighted
     const isRouting = view === "timeline" && focused.some(({ bgp }) => bgp.includes(name))
     const isSelected = markedNode === undefined ? listHeld(focused).length > 0 || isRouting : name === markedNode
     return isLarge
-      ? html`<${NodeRow} key=${name} ...${props} view=${view} isSelected=${isSelected}>${buttons}<//>`
+      ? html`<${NodeRow} key=${name} ...${props} layer2Services=${focus.isCompact ? [] : listHeld(services)} focus=${focus} isSelected=${isSelected}>${buttons}<//>`
       : html`<${NodeCard} key=${name} ...${props} layer2Services=${listHeld(services)} focus=${focus}>${buttons}<//>`
   }
 
@@ -80,7 +80,7 @@ export function MapView({ model, order = [], report, view, selected, highlighted
       ${
         routers.length > 0 &&
         html`<section class="routers" aria-label="Routers">
-          ${routers.map((router) => html`<${RouterCard} key=${router.name} ...${{ router, sessions, sessionsUnknown, services }} focus=${isLarge ? { ...focus, selected: undefined } : focus} />`)}
+          ${routers.map((router) => html`<${RouterCard} key=${router.name} ...${{ router, sessions, sessionsUnknown, services }} focus=${isLarge && focus.isCompact ? { ...focus, selected: undefined } : focus} />`)}
         </section>`
       }
       ${isLarge ? [renderSegments(left, "left"), renderSegments(right, "right")] : renderSegments(nodes)}

@@ -55,9 +55,10 @@ export function NodeCard(props: NodeCardProps) {
   `
 }
 
-/** Shows a node of a large cluster on one line, which links to its Services. */
-export function NodeRow(props: NodeProps & { readonly isSelected: boolean; readonly view: string }) {
-  const { node, share, maxWeight, isStandby, isSelected, view, children } = props
+/** Shows a node of a large cluster on one line, which links to its Services. A few addresses fit below it. */
+export function NodeRow(props: NodeCardProps & { readonly isSelected: boolean }) {
+  const { node, share, maxWeight, isStandby, isSelected, layer2Services, focus, children } = props
+  const { view } = focus
   const { severity, sessionText, text = isStandby ? "Standby" : undefined } = describeNode(props)
   const [layer2, bgp] = [share.layer2, share.bgp].map(({ count }) => count.toLocaleString("en"))
   return html`
@@ -70,10 +71,11 @@ export function NodeRow(props: NodeProps & { readonly isSelected: boolean; reado
       <span class="label"><i class=${`mark ${severity}`}></i>${node.name}</span>
       ${
         text === undefined
-          ? html`<${ShareBar} ...${{ share, maxWeight }} /><b>${share.layer2.count > 0 && layer2}</b><small>${share.bgp.count > 0 && bgp}</small>`
+          ? html`<${ShareBar} ...${{ share, maxWeight }} /><b>${share.layer2.count > 0 && html`${layer2}<small> L2</small>`}</b><small>${share.bgp.count > 0 && `${bgp} BGP`}</small>`
           : html`<span class="state">${text}</span>`
       }
     </a>
+    ${layer2Services.length > 0 && html`<div class="held"><${AddressChips} services=${layer2Services} focus=${focus} protocol="layer 2" owner=${node.name} /></div>`}
     ${children}
   `
 }

@@ -34,7 +34,8 @@ export function goTo(place: Route, how: "push" | "replace" = "push"): void {
 
 function readRoute(): Route {
   const [, view = "", service, query] = /^#\/([^/?]*)(?:\/([^?]+))?[^?]*(?:\?(.*))?/.exec(location.hash) ?? []
-  const values = new URLSearchParams(query)
+  // The plus of a time zone is no space.
+  const values = new URLSearchParams(query?.replace(/(?<=(?:^|&)at=[^&]*(?::|%3A)[\d.]+)\+/i, "%2B"))
   const given = settings.flatMap((name) => (values.has(name) ? [[name, values.get(name)]] : []))
   return { ...(Object.fromEntries(given) as Partial<Route>), view, ...(service !== undefined && { service }) }
 }

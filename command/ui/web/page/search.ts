@@ -1,4 +1,4 @@
-import { parseSearch, problemSearchTerm, type SearchWord } from "../../model/search.ts"
+import { createPrefixTest, parseSearch, problemSearchTerm, type SearchWord } from "../../model/search.ts"
 import type { PoolModel, ServiceModel } from "../../model/view-model.ts"
 
 const isFaulty = ({ problem, fault }: ServiceModel): boolean => (problem ?? fault) !== undefined
@@ -16,6 +16,8 @@ function matches(service: ServiceModel, { text: word, port }: SearchWord, pools:
   const { key, addresses, pool = "", requestedPool = "", layer2, bgp, routers = [], ports, problem = "" } = service
   // The past has no ports.
   if (port !== undefined) return addresses.includes(word) && ports?.some((one) => one.startsWith(`${port}/`)) !== false
+  const isInPrefix = createPrefixTest(word)
+  if (isInPrefix !== undefined) return addresses.some(isInPrefix)
   const names = [key, ...addresses, pool, requestedPool, ...addresses.flatMap((ip) => pools.get(ip) ?? [])]
   const said = states.includes(word) ? [] : [problem]
   const texts = [...names, ...layer2, ...bgp, ...routers, ...(ports ?? []), ...said]

@@ -45,18 +45,20 @@ function measureColumns(services: readonly ServiceModel[]): Readonly<Record<stri
     services.reduce((longest, service) => Math.max(longest, read(service)), 9)
   const measure = (read: (service: ServiceModel) => number, max: number) => `${Math.min(max, findLongest(read))}fr`
   const addressLength = findLongest(({ addresses }) => Math.max(...addresses.map((ip) => ip.length)))
+  const poolLength = findLongest(({ pool = "" }) => pool.length + 1)
+  const byLength = findLongest(({ layer2: [node = ""], bgp, problem, fault }) =>
+    (problem ?? fault) ? 22 : Math.max(node.length, bgp.length > 0 ? 18 : 0),
+  )
   return {
     "--namespace": measure(({ key }) => key.indexOf("/") + 4, 28),
     "--name": measure(({ key }) => key.length - key.indexOf("/"), 40),
     "--address": `${Math.min(28, addressLength + 2)}fr`,
     "--address-length": String(addressLength),
     "--ports": measure(({ ports = [] }) => 5 * ports.length + 6, 18),
-    "--pool": measure(({ pool = "" }) => pool.length + 1, 32),
-    "--by": measure(
-      ({ layer2: [node = ""], bgp, problem, fault }) =>
-        (problem ?? fault) ? 22 : Math.max(node.length, bgp.length > 0 ? 18 : 0),
-      30,
-    ),
+    "--pool": `${Math.min(32, poolLength)}fr`,
+    "--pool-length": String(poolLength),
+    "--by": `${Math.min(30, byLength)}fr`,
+    "--by-length": String(byLength),
   }
 }
 

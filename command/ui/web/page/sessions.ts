@@ -33,7 +33,7 @@ export function SessionsView({ model: { sessions, sessionsUnknown, routers } }: 
             <table>
               <thead>
                 <tr>
-                  ${["Node", "BGP", "Up for", "BFD", "Last 24 hours", "Last error"].map((text) => html`<th>${text}</th>`)}
+                  ${["Node", "BGP", "For", "BFD", "Last 24 hours", "Last error"].map((text) => html`<th>${text}</th>`)}
                 </tr>
               </thead>
               <tbody>
@@ -54,7 +54,8 @@ interface SessionProps {
 }
 
 function Session({ session, past, nowMs }: SessionProps) {
-  const { node, router, up, state, sinceMs, bfd, lastError } = session
+  const { node, router, up, state, bfd, lastError } = session
+  const sinceMs = up ? session.sinceMs : past && findDownSinceMs(past)
   const [isOpen, setIsOpen] = useState(false)
   return html`
     <tr>
@@ -71,6 +72,15 @@ function Session({ session, past, nowMs }: SessionProps) {
     </tr>
     ${isOpen && html`<${SessionDetails} node=${node} router=${router} />`}
   `
+}
+
+/** A session that was never up is down since its speaker has wanted it. */
+function findDownSinceMs({ changes, lossesMs }: BgpSessionHistory): number | undefined {
+  const upMs = changes.findLast(({ state }) => state === "up")?.atMs ?? -Infinity
+  return (
+    lossesMs.findLast((atMs) => atMs >= upMs) ??
+    changes.find(({ atMs, state }) => atMs > upMs && state === "down")?.atMs
+  )
 }
 
 interface FlapsProps {

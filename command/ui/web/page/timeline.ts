@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useLayoutEffect, useRef, useState } from "preact/hooks"
 import { formatElapsed } from "../../../../common/elapsed.ts"
-import { parseSearch } from "../../model/search.ts"
+import { nameNodes, parseSearch } from "../../model/search.ts"
 import type { ServiceModel, TimelineEvent, Timeline, ViewModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
@@ -62,8 +62,9 @@ export function TimelineView({
     const speakers = shown.nodes.filter(({ speaker }) => speaker !== "none")
     if (atMs !== undefined && speakers.every(({ speaker }) => speaker === "no-records"))
       return html`<p class="empty">No records. The speakers' histories begin later, or cannot be read.</p>`
-    const found = subject.trim() === "" ? [] : selectServices(shown.services, subject, "", shown.pools)
-    const words = parseSearch(subject)
+    const search = nameNodes(subject, model.nodes)
+    const found = search.trim() === "" ? [] : selectServices(shown.services, search, "", model.pools)
+    const words = parseSearch(search)
     const node = shown.nodes.find(({ name }) => words.length === 1 && name === words[0]?.text)?.name
     const rank = ({ layer2 }: ServiceModel) => Number(node !== undefined && layer2.includes(node))
     const highlighted = new Set(found.flatMap((one) => (node === undefined || rank(one) > 0 ? one.key : [])))
@@ -77,7 +78,7 @@ export function TimelineView({
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
       <input
         type="search"
-        placeholder="Address, Service, node or router"
+        placeholder="Address, prefix, Service, pool, node or router"
         aria-label="Filter events"
         value=${subject}
         onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => goTo({ ...place, search: currentTarget.value }, "replace")}

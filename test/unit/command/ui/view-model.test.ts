@@ -211,6 +211,27 @@ test("two nodes share a line for their announcements", (t) => {
   t.deepEqual(tell(...entries), ["node-2 and node-3 began to announce default/web by BGP"])
 })
 
+test("the timeline's search finds a pool, a prefix and a node's IP address", (t) => {
+  const items = [
+    by("node-1", { type: "prefixes-sent", peer: "tor", prefixes: ["192.0.2.0/24"] }),
+    by("node-2", { ...won, protocol: "bgp" }),
+    by("node-3", { ...won, protocol: "bgp", ips: ["2001:db8::1:0"] }),
+  ]
+  const range = { text: "", first: "192.0.2.199", length: 2, size: 2, taken: [] }
+  const now = {
+    nodes: [{ name: "node-3", addresses: ["10.0.0.3"], speaker: "ready" }],
+    pools: [{ name: "office", autoAssign: true, ranges: [range], usage: [], notes: [] }],
+  } as const
+  const find = (search: string) =>
+    filterTimelineItems(items, search, false, now)
+      .map((item) => "by" in item && item.by)
+      .join()
+  t.deepEqual(
+    ["office", "192.0.2.192/28", "192.0.2.0/28", "2001:DB8:0::/111", "2001:db8::/112", "10.0.0.3"].map(find),
+    ["node-2", "node-1,node-2", "node-1", "node-3", "", "node-3"],
+  )
+})
+
 test("the events of a Service include the loss of its routes", (t) => {
   const lose = (prefix: string) => by("node-1", { type: "prefixes-withdrawn", peer: "tor", prefixes: [prefix] })
   const items = [by("node-1", { ...won, protocol: "bgp" }), lose("192.0.2.0/24"), lose("192.0.2.201/32")]
