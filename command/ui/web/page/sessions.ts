@@ -33,7 +33,7 @@ export function SessionsView({ model: { sessions, sessionsUnknown, routers } }: 
             <table>
               <thead>
                 <tr>
-                  ${["Node", "BGP", "Up for", "BFD", "Last 24 hours", "Last error"].map((text) => html`<th>${text}</th>`)}
+                  ${["Node", "BGP", "For", "BFD", "Last 24 hours", "Last error"].map((text) => html`<th>${text}</th>`)}
                 </tr>
               </thead>
               <tbody>
@@ -54,7 +54,8 @@ interface SessionProps {
 }
 
 function Session({ session, past, nowMs }: SessionProps) {
-  const { node, router, up, state, sinceMs, bfd, lastError } = session
+  const { node, router, up, state, bfd, lastError } = session
+  const sinceMs = up ? session.sinceMs : past && findDownSinceMs(past)
   const [isOpen, setIsOpen] = useState(false)
   return html`
     <tr>
@@ -73,6 +74,15 @@ function Session({ session, past, nowMs }: SessionProps) {
   `
 }
 
+/** A session that was never up is down since its speaker has wanted it. */
+function findDownSinceMs({ changes, lossesMs }: BgpSessionHistory): number | undefined {
+  const upMs = changes.findLast(({ state }) => state === "up")?.atMs ?? -Infinity
+  return (
+    lossesMs.findLast((atMs) => atMs >= upMs) ??
+    changes.find(({ atMs, state }) => atMs > upMs && state === "down")?.atMs
+  )
+}
+
 interface FlapsProps {
   readonly past: BgpSessionHistory
   readonly nowMs: number
@@ -80,16 +90,14 @@ interface FlapsProps {
 }
 
 /** Draws when a BGP session was up and down in the last 24 hours. What is unknown stays blank. */
-function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
+function Flaps({ past: { changes, lossesMs }, nowMs, isUp }: FlapsProps) {
   const fromMs = nowMs - shownMs
   const parts = changes.flatMap(({ atMs, state }, i) => {
     const begin = Math.max(fromMs, atMs)
     const end = changes[i + 1]?.atMs ?? nowMs
     return end <= fromMs ? [] : [{ x: (begin - fromMs) / shownMs, width: (end - begin) / shownMs, state }]
   })
-  const losses = changes.filter(
-    ({ atMs, state }, i) => state !== "up" && changes[i - 1]?.state === "up" && atMs >= fromMs,
-  ).length
+  const losses = lossesMs.filter((atMs) => atMs >= fromMs).length
   const unknownMs = shownMs * parts.reduce((sum, { state, width }) => sum + (state === "unknown" ? width : 0), 0)
   const summary =
     losses === 0 ? (isUp ? "never lost" : "down now") : `lost ${losses === 1 ? "once" : `${losses} times`}`
