@@ -332,21 +332,22 @@ if (isNightly)
     t.is(await addressesOfServices(), addresses)
   })
 
-test("helm uninstall leaves definitions and objects; helm install takes them over", async (t) => {
-  await helm("upgrade", chart, "--reset-values")
-  await helm("uninstall", "--wait", "--cascade=foreground")
-  t.is(await objectsOfTheUser(), objects)
-  await helm("install", chart, ...waiting)
-  t.deepEqual(await listFrrWriters(), [])
-  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
-  t.is(await objectsOfTheUser(), objects)
-  // Helm may return before the last speaker is ready, and the command of the notes fails until all have joined.
-  await waitForSpeakers(cluster)
-  await pollUntil("waiting for a healthy speaker", 60_000, () =>
-    succeeds(inSystem("exec", speakerDaemonSet, "--", "/troupe", "status")),
-  )
-  t.regex(await runNotes(t, cluster), /node-\d/)
-})
+if (isNightly)
+  test("helm uninstall leaves definitions and objects; helm install takes them over", async (t) => {
+    await helm("upgrade", chart, "--reset-values")
+    await helm("uninstall", "--wait", "--cascade=foreground")
+    t.is(await objectsOfTheUser(), objects)
+    await helm("install", chart, ...waiting)
+    t.deepEqual(await listFrrWriters(), [])
+    for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
+    t.is(await objectsOfTheUser(), objects)
+    // Helm may return before the last speaker is ready, and the command of the notes fails until all have joined.
+    await waitForSpeakers(cluster)
+    await pollUntil("waiting for a healthy speaker", 60_000, () =>
+      succeeds(inSystem("exec", speakerDaemonSet, "--", "/troupe", "status")),
+    )
+    t.regex(await runNotes(t, cluster), /node-\d/)
+  })
 
 const addressesOption = ["--set", "initialAddresses={192.0.2.240-192.0.2.250,2001:db8:1::240/124}"]
 
@@ -365,15 +366,17 @@ async function expectWorkingService(t: ExecutionContext): Promise<void> {
   await waitForAllBackends(cluster, ipv4)
 }
 
-test("helm install with initialAddresses gives a working load balancer on a cluster without the CRDs", async (t) => {
-  await removeReleaseAndCrds()
-  await helm("install", chart, ...addressesOption)
-  await expectWorkingService(t)
-})
+if (isNightly)
+  test("helm install with initialAddresses gives a working load balancer on a cluster without the CRDs", async (t) => {
+    await removeReleaseAndCrds()
+    await helm("install", chart, ...addressesOption)
+    await expectWorkingService(t)
+  })
 
-test("helm template with initialAddresses works with one kubectl apply on a cluster without the CRDs", async (t) => {
-  await removeReleaseAndCrds()
-  const input = await helm("template", chart, ...addressesOption, `--kube-version=${kubernetesVersion}`)
-  await cluster.kubectl(["apply", "--filename=-"], { input })
-  await expectWorkingService(t)
-})
+if (isNightly)
+  test("helm template with initialAddresses works with one kubectl apply on a cluster without the CRDs", async (t) => {
+    await removeReleaseAndCrds()
+    const input = await helm("template", chart, ...addressesOption, `--kube-version=${kubernetesVersion}`)
+    await cluster.kubectl(["apply", "--filename=-"], { input })
+    await expectWorkingService(t)
+  })

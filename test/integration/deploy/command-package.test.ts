@@ -41,7 +41,9 @@ async function startRegistry(t: ExecutionContext): Promise<string> {
 async function runAsUser(t: ExecutionContext, script: string): Promise<string> {
   const home = temporaryDirectory()
   const files = [
-    ...["package.json", ...fs.globSync(["bin/*.mjs", "deploy/release/prepare.mjs"])].map((name) => [name, fs.readFileSync(name)] as const),
+    ...["package.json", ...fs.globSync(["bin/*.mjs", "deploy/release/prepare.mjs"])].map(
+      (name) => [name, fs.readFileSync(name)] as const,
+    ),
     ["app/main.mjs", Buffer.from('console.log("ours")')] as const,
   ]
   const entries = files.map(([name, content]) => ({ path: `package/${name}`, content }))
