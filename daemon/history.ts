@@ -38,6 +38,7 @@ interface Self {
   /** The node name for a speaker, or the Pod name for a controller. */
   readonly name: string
   readonly isLeader?: () => boolean
+  readonly keepsRoutes?: boolean
 }
 
 /**
@@ -47,7 +48,7 @@ interface Self {
 export function startHistory(
   system: ActorSystem,
   { flags, log }: Pick<DaemonContext, "flags" | "log">,
-  { component, name, isLeader }: Self,
+  { component, name, isLeader, keepsRoutes }: Self,
 ): DaemonHistory {
   const maxEntries = flags.number("history-entries")
   if (maxEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${maxEntries}`)
@@ -66,7 +67,7 @@ export function startHistory(
     directory === ""
       ? undefined
       : new HistoryFileWriter(`${directory}/${component}.jsonl`, computeBudgetChars(maxEntries), log)
-  const config = omitUndefined<HistoryConfig>({ maxEntries, files })
+  const config = omitUndefined<HistoryConfig>({ maxEntries, files, keepsRoutes })
   system.spawn({ id: "history", actor: historyActor, config, mailbox: historyMailbox })
   // Record the process start here. If the history actor recorded it, each restart of the actor would add a duplicate.
   const started = { atMs: Date.now(), type: "started", version: pkg.version } as const

@@ -18,6 +18,8 @@ export interface HistoryConfig {
   readonly maxEntries: number
   /** The files in which the history is stored. If absent, it is kept in memory only. */
   readonly files?: HistoryFiles
+  /** True if frr-k8s has the sessions, which outlast the speaker. */
+  readonly keepsRoutes?: boolean
 }
 
 /** Stores a daemon's event history in files, with one JSON line per event. Writes never block. */
@@ -76,6 +78,8 @@ interface EntriesState {
   /** `over` lasts until the process ends. */
   readonly recording: "not-yet" | "on" | "over"
   readonly isUnplugged: boolean
+  /** The lines that the files had lost at the last check, and the time of the last check that found no new loss. */
+  readonly checked: { readonly lost: number; readonly atMs: number; readonly wholeMs: number }
 }
 
 const maxWaiting = 64
@@ -95,7 +99,19 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
     for (const topic of [answersTopic, prefixesTopic])
       context.subscribe(topic, { kind: "activity-ended", of: topic.name })
     const queries = { waiting: new Map(), lastQueryId: 0 }
-    return { config, entries, sessions: [], paths: [], ...file, ...queries, recording: "not-yet", isUnplugged: false }
+    const nowMs = context.environment.clock.wallMs()
+    const checked = { lost: 0, atMs: nowMs, wholeMs: nowMs }
+    return {
+      config,
+      entries,
+      checked,
+      sessions: [],
+      paths: [],
+      ...file,
+      ...queries,
+      recording: "not-yet",
+      isUnplugged: false,
+    }
   },
   receive(state, message, context) {
     switch (message.kind) {
@@ -111,7 +127,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         return write(state, state.entries.state.toEntries(update, "the thread has ended"), context)
       }
       case "alive":
-        return persist(state, [JSON.stringify({ atMs: context.environment.clock.wallMs(), type: "alive" })], context)
+        return writeSignOfLife(state, context)
       case "addresses-decided":
         return write(state, [buildAddressEntry(message)], context)
       case "service-deleted": {
@@ -175,6 +191,20 @@ function record(state: EntriesState, update: ActivityUpdate, context: ActorConte
   return write({ ...next, recording: "over" }, [{ atMs, type: "recording-ended", reason }], context)
 }
 
+/** A file that has lost lines would tell a wrong state. So it is unknown since the last check, and then repeated. */
+function writeSignOfLife(state: EntriesState, context: ActorContext<Message>): EntriesState {
+  const { config, entries, checked } = state
+  const [atMs, lost] = [context.environment.clock.wallMs(), config.files?.lost ?? 0]
+  const alive = JSON.stringify({ atMs, type: "alive" })
+  if (lost === checked.lost) return persist({ ...state, checked: { lost, atMs, wholeMs: atMs } }, [alive], context)
+  // The lines of the last check may have been lost too, or else the loss follows them.
+  const ends = [checked.wholeMs, checked.atMs + 1].map((endMs) =>
+    JSON.stringify({ atMs: endMs, type: "recording-ended", reason: "its file has lost entries" }),
+  )
+  const next = { ...state, checked: { ...checked, lost, atMs } }
+  return persist(next, [...ends, ...entries.repeatState(atMs), alive], context)
+}
+
 /** Writes a start or a shutdown. Each address and prefix gets its end, so that a query for one of them finds it. */
 function writeBorder(
   state: EntriesState,
@@ -182,7 +212,8 @@ function writeBorder(
   reason: string,
   context: ActorContext<Message>,
 ): EntriesState {
-  const ends = (["answers", "prefixes"] as const).flatMap((kind) =>
+  const ending = state.config.keepsRoutes ? (["answers"] as const) : (["answers", "prefixes"] as const)
+  const ends = ending.flatMap((kind) =>
     state.entries.state.toEntries({ kind, atMs: entry.atMs, isFull: true, changes: [] }, reason),
   )
   return write(state, [entry, ...ends], context)

@@ -1,6 +1,7 @@
 import { listItems } from "./entry.ts"
 import type { SourcedHistoryEntry } from "./merge.ts"
 import { RecordedState } from "./recorded-state.ts"
+import { SilentNodes } from "./silence.ts"
 
 /** An entry takes about as much memory as this many addresses or prefixes in one. */
 const itemsPerEntry = 10
@@ -16,6 +17,7 @@ export function trimEntries(entries: readonly SourcedHistoryEntry[], max: number
   if (weight <= max) return entries
 
   const states = new Map<string, RecordedState>()
+  const silent = new SilentNodes()
   let [count, items] = [0, 0]
   // Dropping a tenth more makes this rare.
   for (const entry of entries) {
@@ -23,12 +25,15 @@ export function trimEntries(entries: readonly SourcedHistoryEntry[], max: number
     count++
     weight -= weigh(entry)
     if (entry.component !== "speaker") continue
+    silent.apply(entry)
     const state = states.getOrInsertComputed(entry.by, () => new RecordedState())
     items -= state.size
     state.apply(entry)
     items += state.size
   }
 
+  // A dead node never records that it has stopped, and the entries that say so are dropped.
+  for (const node of silent.list()) states.delete(node)
   const atMs = entries[count - 1]?.atMs ?? 0
   let room = max / 2
   const repeated = [...states].flatMap(([by, state]) => {

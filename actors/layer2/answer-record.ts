@@ -14,41 +14,54 @@ export interface InterfaceAnswers {
   readonly answers: ReadonlyMap<Ip, InterfaceAnswer | undefined>
 }
 
+/** What all interfaces do for one address. A node can have dozens, so none of them is asked again. */
+interface Tally {
+  own: number
+  yielded: number
+  readonly standIns: { readonly mac: string }[]
+  /** Where the history has the address. */
+  group: string | undefined
+}
+
 /** Joins the answers of all interfaces into those of the node, for the history. */
 export class AnswerRecord {
   readonly publisher: ActivityPublisher
   readonly #byInterface = new Map<string, Map<Ip, InterfaceAnswer>>()
-  readonly #groups = new Map<Ip, string>()
+  readonly #tallies = new Map<Ip, Tally>()
 
   constructor(publisher: ActivityPublisher) {
     this.publisher = publisher
   }
 
   update({ name, isFull, answers }: Omit<InterfaceAnswers, "kind">, members: readonly SegmentMember[] = []): void {
-    const own = this.#byInterface.get(name) ?? new Map<Ip, InterfaceAnswer>()
-    const changed = new Set([...(isFull ? own.keys() : []), ...answers.keys()])
-    for (const ip of changed) setOrDelete(own, ip, answers.get(ip))
-    setOrDelete(this.#byInterface, name, own.size > 0 ? own : undefined)
-
-    for (const ip of changed) {
-      const [before, after] = [this.#groups.get(ip), this.#findGroup(ip, members)]
+    const known = this.#byInterface.get(name) ?? new Map<Ip, InterfaceAnswer>()
+    for (const ip of new Set([...(isFull ? known.keys() : []), ...answers.keys()])) {
+      const [before, after] = [known.get(ip), answers.get(ip)]
       if (before === after) continue
-      setOrDelete(this.#groups, ip, after)
-      if (before !== undefined) this.publisher.change({ group: before, added: [], removed: [ip] })
-      if (after !== undefined) this.publisher.change({ group: after, added: [ip], removed: [] })
-    }
-  }
+      setOrDelete(known, ip, after)
+      const tally = this.#tallies.get(ip) ?? { own: 0, yielded: 0, standIns: [], group: undefined }
+      if (typeof before === "object") tally.standIns.splice(tally.standIns.indexOf(before), 1)
+      else if (before !== undefined) tally[before]--
+      if (typeof after === "object") tally.standIns.push(after)
+      else if (after !== undefined) tally[after]++
+      setOrDelete(this.#tallies, ip, tally.own + tally.yielded + tally.standIns.length > 0 ? tally : undefined)
 
-  /** An interface yields or stands in where the other speakers are. A bridge of Pods only follows the election. */
-  #findGroup(ip: Ip, members: readonly SegmentMember[]): string | undefined {
-    let found: InterfaceAnswer | undefined
-    for (const answers of this.#byInterface.values()) {
-      const answer = answers.get(ip)
-      if (answer === "yielded") return undefined
-      if (answer !== undefined && typeof found !== "object") found = answer
+      const group = findGroup(tally, members)
+      if (group === tally.group) continue
+      if (tally.group !== undefined) this.publisher.change({ group: tally.group, added: [], removed: [ip] })
+      if (group !== undefined) this.publisher.change({ group, added: [ip], removed: [] })
+      tally.group = group
     }
-    if (typeof found !== "object") return found && ""
-    const { mac } = found
-    return members.find(({ macs }) => macs.includes(mac))?.name ?? mac
+    setOrDelete(this.#byInterface, name, known.size > 0 ? known : undefined)
   }
+}
+
+/** An interface yields or stands in where the other speakers are. A bridge of Pods only follows the election. */
+function findGroup(
+  { own, yielded, standIns: [standIn] }: Tally,
+  members: readonly SegmentMember[],
+): string | undefined {
+  if (yielded > 0) return undefined
+  if (standIn === undefined) return own > 0 ? "" : undefined
+  return members.find(({ macs }) => macs.includes(standIn.mac))?.name ?? standIn.mac
 }

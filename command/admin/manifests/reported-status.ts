@@ -61,7 +61,7 @@ interface ServiceEntry {
 const known = new WeakMap<JsonObject, ServiceEntry>()
 
 /** Returns the part of a Service that a ServiceL2Status or ServiceBGPStatus is about. */
-function readPartKey(object: JsonObject): PartKey {
+export function readPartKey(object: JsonObject): PartKey {
   const { serviceNamespace, serviceName } = getObjectAt(object, "status")
   const address = asString(getObjectAt(object, "metadata", "annotations")[addressAnnotation]) || undefined
   return formatPartKey(`${asString(serviceNamespace)}/${asString(serviceName)}`, address)

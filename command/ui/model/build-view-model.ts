@@ -432,7 +432,8 @@ function buildServiceModel(
   const { bgp } = reported
   const isUncovered = (node: string) => records?.covers(node) !== true
 
-  const written = reported.layer2.filter(isUncovered)
+  const isInDoubt = addresses.some((ip) => records?.isInDoubt(ip))
+  const written = isInDoubt ? reported.layer2 : reported.layer2.filter(isUncovered)
   const own = reported.layer2.length > 0 ? addresses : addresses.filter((ip) => !isAnsweredForOthers(ip, key, context))
   const moved = own.flatMap((ip) => records?.findAnnouncer(ip) ?? answering.get(ip) ?? [])
   const standIns = addresses.flatMap((ip) => context.standIns.get(ip) ?? []).filter(isUncovered)

@@ -6,6 +6,7 @@ import type { ApiClient } from "../../../kubernetes/client/connection/api-client
 import { type LostContact, watchContact } from "./contact.ts"
 import { toStaleHealth } from "./health.ts"
 import { outdatesPlan } from "./revision.ts"
+import { findStatusAddresses, getStatusNode, StatusBridge } from "./status-bridge.ts"
 import { watchObjects } from "./follow.ts"
 import { watchHistory, type MergedHistory } from "./history.ts"
 import { type PolledHealth, pollHealth, unpolledHealth } from "./poll.ts"
@@ -52,11 +53,19 @@ export function watchCluster(
   const title = [name, ...filters].join(" ")
   const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
 
+  const bridge = new StatusBridge(onChange)
   let revision = 0
   const listed = Promise.withResolvers<void>()
   const followed = watchObjects(cluster, installNamespace, (object, before) => {
     if (object === undefined && isComplete()) listed.resolve()
     if (outdatesPlan(object, before)) revision++
+    if (object?.["kind"] === "ServiceL2Status") bridge.onWritten(findStatusAddresses(objects, object))
+    else if (
+      object === undefined &&
+      before?.["kind"] === "ServiceL2Status" &&
+      !past.present.covers(getStatusNode(before))
+    )
+      bridge.onDeleted(findStatusAddresses(objects, before), getStatusNode(before))
     onChange()
   })
   const { objects, isComplete } = followed
@@ -93,7 +102,7 @@ export function watchCluster(
         atMs: Date.now(),
         readErrors: followed.readErrors(),
         withoutCrd: followed.withoutCrd(),
-        answering: new Map(),
+        answering: bridge.answering,
         records: past.present,
         subnets: past.subnets,
         health,

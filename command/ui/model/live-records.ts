@@ -62,6 +62,12 @@ export class LiveRecords {
     return this.#replay.silent.listCutOff().filter((node) => this.covers(node))
   }
 
+  /** Returns true if the last answer is by a node that is not covered, and so may have ended. */
+  isInDoubt(ip: string): boolean {
+    const by = this.#replay.addresses.get(ip)?.current?.by
+    return by !== undefined && !this.covers(by)
+  }
+
   findAnnouncer(ip: string): Layer2Announcer | undefined {
     const { by, node } = this.#replay.addresses.get(ip)?.current ?? {}
     if (by === undefined || node === undefined || !this.covers(by)) return undefined

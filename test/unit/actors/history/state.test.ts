@@ -25,25 +25,34 @@ const sender: Actor<undefined, ActivityPublisher, ActivityDue | ({ readonly kind
   },
 }
 
-function createFiles(): HistoryFiles {
+function createFiles(): HistoryFiles & { isFull: boolean } {
   let [older, newer]: (readonly string[])[] = [[], []]
-  return {
+  const files = {
+    isFull: false,
     read: async () => ({ lines: [...(older ?? []), ...(newer ?? [])], characters: newer?.join().length ?? 0 }),
-    append: (lines) => void (newer = [...(newer ?? []), ...lines]),
-    rotate: (lines) => void ([older, newer] = [newer, lines]),
+    append: (lines: readonly string[]) =>
+      void (files.isFull ? (files.lost += lines.length) : (newer = [...(newer ?? []), ...lines])),
+    rotate: (lines: readonly string[]) => void ([older, newer] = [newer, lines]),
     flush: async () => undefined,
     lost: 0,
   }
+  return files
 }
 
 const toIp = (i: number) => `10.${i >> 16}.${(i >> 8) & 255}.${i & 255}`
 const toPrefixes = (count: number) => Array.from({ length: count }, (_, i) => `${toIp(i)}/32`)
 
-async function startSpeaker(maxEntries: number, files = createFiles(), sim = simulate(1), host = "node") {
+async function startSpeaker(
+  maxEntries: number,
+  files = createFiles(),
+  sim = simulate(1),
+  host = "node",
+  keepsRoutes = false,
+) {
   const environment = sim.environment(host)
   const system = startActorSystem({ name: host, environment, log: noLog })
   const nowMs = () => environment.clock.wallMs()
-  system.spawn({ id: "history", actor: historyActor, config: { maxEntries, files } })
+  system.spawn({ id: "history", actor: historyActor, config: { maxEntries, files, keepsRoutes } })
   system.send(historyRef, { kind: "entry", entry: { atMs: nowMs(), type: "started", version: "1" } })
   await sim.runFor(10)
   const thread = system.spawn({ id: "bgp", actor: sender, config: undefined })
@@ -68,7 +77,7 @@ async function startSpeaker(maxEntries: number, files = createFiles(), sim = sim
 
   function restart() {
     sim.network.killProcess(host)
-    return startSpeaker(maxEntries, files, sim, `${host}+`)
+    return startSpeaker(maxEntries, files, sim, `${host}+`, keepsRoutes)
   }
   return { sim, system, nowMs, change, read, restart }
 }
@@ -128,6 +137,43 @@ test("the history of an address has its own prefixes, and their end in a restart
     { type: "prefixes-withdrawn", prefixes, reason: "the speaker has restarted" },
     undefined,
   ])
+})
+
+test("with frr-k8s, a restart of the speaker withdraws no prefix", async (t) => {
+  const it = await startSpeaker(100, createFiles(), simulate(1), "node", true)
+  await it.change(toPrefixes(1))
+  t.like(await (await it.restart()).read({ subjects: ["10.0.0.0"] }), [{ type: "prefixes-sent" }, undefined])
+})
+
+test("a file that has lost a line says unknown, until it has the state again", async (t) => {
+  const files = createFiles()
+  const it = await startSpeaker(100, files)
+  await it.change(toPrefixes(3))
+  for (const prefix of ["10.0.0.2/32", "10.0.0.1/32"]) {
+    await it.sim.runFor(aliveEveryMs)
+    files.isFull = true
+    await it.change([], [prefix])
+    files.isFull = false
+  }
+  const lostMs = it.nowMs()
+  await it.sim.runFor(2 * aliveEveryMs)
+  const laterMs = it.nowMs() - 1
+  const entries = await (await it.restart()).read()
+  t.deepEqual([listSent(entries, lostMs), listSent(entries, laterMs)], [undefined, [0]])
+})
+
+test("trimming does not bring back a node that has died", (t) => {
+  const ips = ["192.0.2.1"]
+  const before = [
+    ...["b", "a", "c"].map((by) => ({ by, type: "recording-started" })),
+    { by: "a", type: "answers-started", ips },
+    { by: "b", type: "answers-started", ips },
+    { by: "b", type: "taken-over", ips, from: "a" },
+    ...["b", "c"].map((by) => ({ by, type: "node-silent", node: "a" })),
+    ...Array.from({ length: 40 }, () => ({ by: "c", type: "configuration-adopted" })),
+  ].map((entry, atMs) => ({ ...entry, atMs, component: "speaker" }) as SourcedHistoryEntry)
+  const { addresses, recording } = reconstructState(trimEntries(before, 20), Infinity)
+  t.deepEqual([addresses.get("192.0.2.1")?.current?.node, recording.has("a")], ["b", false])
 })
 
 test("a quiet speaker that dies leaves one sign of life, from its last minute", async (t) => {

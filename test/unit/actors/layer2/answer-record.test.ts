@@ -1,3 +1,4 @@
+import { mock } from "node:test"
 import test from "ava"
 import { ActivityPublisher, type ActivityUpdate, answersTopic } from "../../../../actors/history/activity.ts"
 import { AnswerRecord, type InterfaceAnswer } from "../../../../actors/layer2/answer-record.ts"
@@ -31,4 +32,19 @@ test("what the segment's interface does outranks a bridge of Pods, which only fo
   t.deepEqual(set("eth0", "own"), ["own"])
   t.deepEqual(set("cni0", undefined), ["own"])
   t.deepEqual(set("eth0", undefined), [])
+})
+
+test("an interface's report costs the same, however many others the node has", (t) => {
+  const record = new AnswerRecord({ change() {} } as never)
+  const report = (name: string) => record.update({ name, isFull: true, answers: new Map([[web, "own"]]) })
+  function countLookups(name: string): number {
+    const get = mock.method(Map.prototype, "get")
+    report(name)
+    get.mock.restore()
+    return get.mock.callCount()
+  }
+  report("eth0")
+  const second = countLookups("eth1")
+  for (let vlan = 1; vlan <= 50; vlan++) report(`eth0.${vlan}`)
+  t.is(countLookups("eth2"), second)
 })

@@ -9,6 +9,7 @@ import {
   toTimelineEvents,
 } from "../../../../command/ui/model/events.ts"
 import { LiveRecords } from "../../../../command/ui/model/live-records.ts"
+import { StatusBridge } from "../../../../command/ui/model/status-bridge.ts"
 import { buildViewModel } from "../../../../command/ui/model/build-view-model.ts"
 import type { JsonObject } from "../../../../common/json.ts"
 
@@ -305,4 +306,25 @@ test("the timeline's filter takes a part of a name, unless something has exactly
   for (const text of ["shop/web", "192.0.2.2", "192.0.2.2:80", "svc/shop/web", "shop/web node-1"])
     t.deepEqual(find(text), ["shop/web"], text)
   t.deepEqual(filterTimelineItems(items, "shop/w", true), [], "the details of a Service show no other's events")
+})
+
+test("a status counts if the last recorded answer is by a node that can no longer be read", (t) => {
+  const records = record(
+    by("node-2", { type: "answers-started", ips }),
+    by("node-1", { atMs: 1, type: "answers-started", ips }),
+  )
+  records.setRead("node-1", false)
+  t.deepEqual(seen([addressed, status("ServiceL2Status", { node: "node-2" })], records)?.layer2, ["node-2"])
+})
+
+test("without records, an address stays on its node between two statuses, and no longer", async (t) => {
+  const ended = Promise.withResolvers<void>()
+  const bridge = new StatusBridge(ended.resolve)
+  const objects = createObjectSet([node("node-2"), speaker("node-2", true), addressed], installNamespace)
+  const listNodes = () => buildViewModel(objects, { ...rules, answering: bridge.answering }).services[0]?.layer2
+  bridge.onDeleted(ips, "node-2")
+  t.deepEqual(listNodes(), ["node-2"])
+  t.timeout(20_000)
+  await ended.promise
+  t.deepEqual(listNodes(), [])
 })
