@@ -22,8 +22,18 @@ const besideCluster = [
   "test/e2e/image/image.test.ts",
   ...["release", "each-value", "chart", "lookups"].map((name) => `test/integration/deploy/${name}.test.ts`),
 ]
-/** Only the nightly stages `labs` and `clusters` run these, which keeps the gate within 30 minutes. */
+/** Only the nightly stages `properties`, `labs` and `clusters` run these, which keeps the gate short. */
 const nightlyFiles = [
+  // The gate has other seeds of the fleets, and simulates the crash of each actor.
+  "test/simulation/fleet/regressions.test.ts",
+  "test/simulation/fleet/second-half.test.ts",
+  "test/e2e/lab/kill-every-actor.test.ts",
+  // The gate has other labs with several interfaces, and with FRR.
+  "test/e2e/lab/other-interfaces.test.ts",
+  "test/e2e/lab/peer-sources.test.ts",
+  "test/integration/actors/frr/valid-peers.test.ts",
+  // This feature is experimental.
+  "test/e2e/address-source/lab.test.ts",
   // The gate runs the scenarios against kube-apiserver, and its labs use the embedded server.
   "test/e2e/scenarios/embedded.test.ts",
   "test/e2e/scenarios/same-responses.test.ts",
@@ -32,11 +42,14 @@ const nightlyFiles = [
   "test/e2e/diagnose/healthy.test.ts",
   "test/e2e/diagnose/reported.test.ts",
   "test/e2e/page/faults.test.ts",
+  "test/e2e/page/large.test.ts",
   "test/e2e/page/state.test.ts",
+  "test/e2e/history/failovers.test.ts",
   "test/e2e/history/past.test.ts",
   // The gate installs the command of its named release.
   "test/e2e/package/install.test.ts",
   // These compare the command with kubectl.
+  "test/process/command/cli/kubectl-conventions.test.ts",
   "test/integration/command/kubectl.test.ts",
   "test/integration/kubernetes/client/kubectl/same-as-kubectl.test.ts",
   // These install the chart again and again. The gate has one cluster with its defaults, and the migration.
@@ -70,7 +83,8 @@ export const changedStages: Stages = {
   "Tests of the change": runChanged,
 }
 export const longStages: Stages = {
-  "Simulations and processes": () => runAva(["test/simulation", "test/process", allCores]),
+  "Simulations and processes": () =>
+    runAva([...["test/simulation", "test/process"].flatMap(listTestFiles).filter(isDue), allCores]),
 }
 export const realStages = {
   "Programs built with Go": usePrograms,
