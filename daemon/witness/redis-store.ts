@@ -18,7 +18,6 @@ const addressesPerScript = 64
  */
 const counterTtlMs = 30 * 24 * 3600 * 1000
 const connectWithinMs = 2000
-const commandWithinMs = 1500
 /** The witness's own pause comes on top of this one. */
 const reconnectBackoff = { minMs: 200, maxMs: 5_000 }
 
@@ -26,7 +25,7 @@ const reconnectBackoff = { minMs: 200, maxMs: 5_000 }
  * Creates the Redis client for split-brain detection. The ioredis package is loaded on demand.
  * While the client is disconnected, requests fail at once instead of being queued, because the caller retries.
  */
-export async function openRedisStore(address: WitnessAddress): Promise<WitnessStore> {
+export async function openRedisStore(address: WitnessAddress, commandWithinMs = 1500): Promise<WitnessStore> {
   const { displayUrl, prefix, db, username, password, ...connection } = address
   // In the bundle, a CommonJS package that is loaded on demand has only a default export.
   const { Redis } = (await import("ioredis")).default

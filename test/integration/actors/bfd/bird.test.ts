@@ -1,6 +1,6 @@
 import test from "ava"
 import type { BfdSessionId } from "../../../../actors/bfd/messages.ts"
-import { until } from "../../../support/until.ts"
+import { eventually, until } from "../../../support/until.ts"
 import { address, Network } from "../../../support/bfd/network.ts"
 import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -35,22 +35,26 @@ live("single-hop: the session negotiates intervals, detects link and peer loss i
   const net = network("one")
   const bird = await net.bird("client", `${interval} ${neighbor}`)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
-  const first = await net.settled(direct)
-  t.is(first.transmitIntervalMs, 50)
-  t.is(first.detectionTimeMs, 150)
-  t.deepEqual(
-    { ...first.remote, discriminator: 0 },
-    {
-      discriminator: 0,
-      state: "up",
-      diagnostic: "no diagnostic",
-      detectMultiplier: 3,
-      transmitInterval: 50,
-      receiveInterval: 50,
-      echoInterval: 0,
-    },
-  )
-  t.regex(bird.query("show", "bfd", "sessions"), /192\.0\.2\.2\s+eth0\s+Up\s+\S+\s+0\.050\s+0\.150/)
+  // A pause of the machine ends so fast a session, and the two sides are not read at the same moment.
+  const first = await eventually(t, async (t) => {
+    const seen = await net.settled(direct)
+    t.is(seen.transmitIntervalMs, 50)
+    t.is(seen.detectionTimeMs, 150)
+    t.deepEqual(
+      { ...seen.remote, discriminator: 0 },
+      {
+        discriminator: 0,
+        state: "up",
+        diagnostic: "no diagnostic",
+        detectMultiplier: 3,
+        transmitInterval: 50,
+        receiveInterval: 50,
+        echoInterval: 0,
+      },
+    )
+    t.regex(bird.query("show", "bfd", "sessions"), /192\.0\.2\.2\s+eth0\s+Up\s+\S+\s+0\.050\s+0\.150/)
+    return seen
+  })
 
   net.link("down")
   const cutMs = Date.now()

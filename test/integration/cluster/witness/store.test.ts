@@ -36,10 +36,11 @@ async function server(...options: readonly string[]): Promise<RedisServer> {
 async function store(
   url: string,
   over: { readonly prefix?: string; readonly password?: string; readonly ca?: string } = {},
+  commandWithinMs?: number,
 ) {
   const address = parseRedisUrl(url, { prefix: "troupe:", ...over })
   if (!address.ok) throw new Error(address.error)
-  const made = await openRedisStore(address.value)
+  const made = await openRedisStore(address.value, commandWithinMs)
   open.push(made)
   return made
 }
@@ -360,8 +361,7 @@ test.serial("an exchange about 4,096 addresses takes one round trip", async (t) 
   })
   const port = await freePort()
   open.push(proxy.listen(port, "127.0.0.1"))
-  const exchange = async () => as(await store(`redis://127.0.0.1:${port}`), "alpha").exchange(...requests)
-  // A busy machine can exceed the store's timeout. A client that needs two round trips fails on every new connection.
-  const answers = await exchange().catch(exchange).catch(exchange)
+  // The machine's speed must not count. A client that needs two round trips waits for ever.
+  const answers = await as(await store(`redis://127.0.0.1:${port}`, {}, 60_000), "alpha").exchange(...requests)
   t.is(answers.filter(({ own }) => own?.node === "alpha").length, requests.length)
 })
