@@ -38,7 +38,7 @@ export type ApiMessage =
 
 /** The resources to watch, and the actor that receives them. */
 export interface ApiConfig {
-  readonly api: ClusterApi
+  readonly api: Pick<ClusterApi, "watch">
   readonly watched: WatchSelection
   readonly subscriber: ActorRef<ApiMessage>
   /** If set, a restore of etcd ends the watch, and this actor is told. Otherwise the subscriber gets the differences. */

@@ -17,6 +17,7 @@ const types = {
   provenPlanes: 10,
   faults: 11,
   unanswered: 12,
+  apiServer: 13,
 } as const
 /** Why a node cannot serve some addresses. The index is the code on the wire. */
 export const faultCauses = ["unanswered", "not-forwarding", "no-kube-proxy", "no-link-local"] as const
@@ -35,6 +36,7 @@ const flags = {
   isStarting: 8,
   lacksKeptPool: 16,
   isProxyUp: 32,
+  isUnconfigured: 64,
 } as const
 const flagNames = Object.keys(flags) as (keyof typeof flags)[]
 /** Each section of the gossip metadata starts with a type byte and a two-byte big-endian length. */
@@ -54,6 +56,7 @@ type Sections = Omit<NodeMeta, "version" | "macs">
 /** Encodes the optional sections of a node's gossip metadata. Omits list entries that do not fit into `budgetBytes`. */
 function encodeMetaSections(sections: Sections, budgetBytes: number): readonly number[] {
   const { subnets, addresses, downLinks, lastResort, missingInterfaces, passGroup, replaced, keptPools } = sections
+  const { apiServer } = sections
   const bytes: number[] = []
   const add = (type: number, content: readonly number[]) =>
     void bytes.push(type, content.length >> 8, content.length & 255, ...content)
@@ -67,6 +70,7 @@ function encodeMetaSections(sections: Sections, budgetBytes: number): readonly n
   if (downLinks !== undefined) add(types.downLinks, encodeDownLinks(downLinks))
   if (passGroup !== undefined) add(types.passGroup, encodeTags([passGroup]))
   if (sections.provenPlanes !== undefined) add(types.provenPlanes, encodeTags([sections.provenPlanes]))
+  if (apiServer !== undefined) add(types.apiServer, encodeTags([apiServer.scope, Number(apiServer.isReady)]))
   if (replaced !== undefined) add(types.replaced, encodeTags(replaced.slice(0, maxTags)))
   if (keptPools !== undefined) add(types.keptPools, encodeTags(keptPools.slice(0, maxTags)))
   const faults = sections.faults
@@ -134,6 +138,9 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
       sections = { ...sections, faults }
     } else if (bytes[at] === types.unanswered) {
       sections = { ...sections, unanswered: decodePairs(content).map(([node, scope]) => ({ node, scope })) }
+    } else if (bytes[at] === types.apiServer) {
+      const [scope = 0, bits = 0] = decodeTags(content)
+      sections = { ...sections, apiServer: { scope, isReady: (bits & 1) !== 0 } }
     } else if (bytes[at] === types.replaced) {
       sections = { ...sections, replaced: decodeTags(content) }
     } else if (bytes[at] === types.keptPools) {
@@ -273,6 +280,10 @@ export interface NodeMeta {
   readonly unanswered?: readonly { readonly node: number; readonly scope: number }[]
   /** True while kube-proxy passes its health check. */
   readonly isProxyUp?: true
+  /** Set while the node offers its own server for the API server's address, which `scope` names by `hashName`. */
+  readonly apiServer?: { readonly scope: number; readonly isReady: boolean }
+  /** True if the node is `drained` only because it has no configuration. It can still announce the API server's address. */
+  readonly isUnconfigured?: true
 }
 
 export interface NodeFault {

@@ -1,4 +1,5 @@
-// The API of the nftables tables that avoid Pods, answer ping and end loops. `io/nftables/nat-tables.ts` implements it.
+// The API of the nftables tables that avoid Pods, answer ping, end loops and lead to the API server.
+// `io/nftables/nat-tables.ts` implements it.
 // Addresses are canonical text of the table's family.
 import type { NetworkResult } from "./host-network.ts"
 import type { TableApi } from "./table-api.ts"
@@ -70,9 +71,14 @@ export interface NatTables {
   readonly ping: TableApi<PingHead, Sources>
   /** Its head lists the interfaces with a BGP session, and its entries are the addresses that this node advertises. */
   readonly loop: TableApi<readonly string[], true>
+  /** Its head is the address of this node's API server, and its entry has the ports that lead there. */
+  readonly apiServer: TableApi<string, readonly number[]>
   readonly readCounts: () => NetworkResult<AvoidanceCounts>
   /** Deletes the conntrack entries of this kind that `isStale` accepts, so that their next packet meets the rules again. */
-  readonly forgetFlows: (kind: "unanswered" | "udp" | "ping", isStale: (flow: Flow) => boolean) => NetworkResult<void>
+  readonly forgetFlows: (
+    kind: "unanswered" | "tcp" | "udp" | "ping",
+    isStale: (flow: Flow) => boolean,
+  ) => NetworkResult<void>
 }
 
 export type NatTablesOpener = (family: "ipv4" | "ipv6") => NatTables

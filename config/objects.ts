@@ -179,7 +179,7 @@ export const maxGateways = 4
 
 /**
  * Addresses of pools that something outside the cluster uses. Each value is `api-server`, or the MAC that answers. After a blank,
- * `withheld` or `proxied` may follow: see `AddressUse`.
+ * `withheld`, `proxied` or `announced` may follow: see `AddressUse`.
  */
 export type OtherHosts = ReadonlyMap<Ip, string>
 
@@ -201,4 +201,6 @@ export interface ConfigResources {
   readonly gateways?: readonly NodeGateways[]
   /** The addresses at which the API server is known. Only the controller has them. */
   readonly apiAddresses?: readonly Ip[]
+  /** The address that the speakers give the API server. Only the controller has it. */
+  readonly ownApiAddress?: Ip
 }

@@ -19,6 +19,7 @@ import { startWebhooks, readWebhookMode } from "./webhooks.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { retentionConfigMap } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/writers/config-map-store.ts"
+import { parseApiIp } from "./flags/api-address.ts"
 
 /**
  * How often the controller checks its API server connection. For the leader, a broken connection hides node failures. A standby
@@ -38,9 +39,11 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   const deadNodes = readDeadNodeOptions(flags)
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
 
+  const ownApiAddress = parseApiIp(flags.text("api-server-address"))
+
   const cluster = await connectToCluster(context)
   const gossipKey = ensureGossipKey(cluster, context)
-  const api = createClusterApi(cluster, { namespace, podName: flags.text("pod-name"), log })
+  const api = createClusterApi(cluster, { namespace, podName: flags.text("pod-name"), ownApiAddress, log })
 
   const system = startActorSystem({
     name: "controller",

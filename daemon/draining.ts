@@ -81,8 +81,10 @@ export async function isTableWanted(cluster: Pick<ApiClient, "request">, namespa
   return listed.value.items.some(
     ({ metadata, spec }) =>
       metadata?.deletionTimestamp === undefined &&
-      spec?.template?.spec?.containers?.some(({ args }) =>
-        /^[^=]+(=true|=auto)?$/.test(args?.findLast((arg) => /^--?connection-draining\b/.test(arg)) ?? ""),
+      spec?.template?.spec?.containers?.some(
+        ({ args }) =>
+          /^[^=]+(=true|=auto)?$/.test(args?.findLast((arg) => /^--?connection-draining\b/.test(arg)) ?? "") ||
+          args?.some((arg) => /^--?api-server-address=./.test(arg)),
       ),
   )
 }

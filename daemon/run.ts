@@ -16,15 +16,18 @@ import { type ScrapeCache, scrape } from "./metrics/prometheus-text.ts"
 import type { ShutdownCause } from "./signals.ts"
 import type { KubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
-import { loadApiClient } from "../kubernetes/client/connection/load.ts"
+import { type LoadOptions, loadApiClient } from "../kubernetes/client/connection/load.ts"
 
 /**
  * Creates the Kubernetes client from `--kubeconfig`.
  * @throws {UserError} if the kubeconfig is invalid.
  */
-export async function connectToCluster({ flags }: DaemonContext): Promise<ApiClient> {
+export async function connectToCluster(
+  { flags }: DaemonContext,
+  options: Pick<LoadOptions, "adapt"> = {},
+): Promise<ApiClient> {
   const kubeconfig = flags.text("kubeconfig")
-  const cluster = await loadApiClient(kubeconfig === "" ? {} : { kubeconfig })
+  const cluster = await loadApiClient(kubeconfig === "" ? options : { ...options, kubeconfig })
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
   return cluster.value
 }

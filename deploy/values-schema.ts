@@ -101,6 +101,8 @@ const constraints: Readonly<Record<string, Schema>> = {
     pattern: "^dhcp$",
     expected: "dhcp or a list, as in --set 'initialAddresses={192.0.2.240-192.0.2.250}'",
   },
+  "apiServer.address": { ...text, pattern: `^(${ipv4}|${ipv6})?$`, expected: "an IP address such as 192.0.2.100" },
+  "apiServer.ports": { ...collection("array"), items: { ...port, type: "integer" } },
   "rbac.viewers": subjects,
   "rbac.debuggers": subjects,
   "image.digest": {

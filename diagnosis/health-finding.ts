@@ -14,6 +14,7 @@ type FindingKind =
   | "node-not-forwarding"
   | "no-net-raw"
   | "api-unreachable"
+  | "api-address"
   | "gossip-cut"
   | "heartbeats-blocked"
   | "draining-inactive"

@@ -20,7 +20,12 @@ export function forgetFlows(
   kind: Kind,
   isStale: (flow: Flow) => boolean,
 ): SyscallResult<void> {
-  const protocol = { unanswered: undefined, udp: portProtocols.UDP, ping: families[family].icmp }[kind]
+  const protocol = {
+    unanswered: undefined,
+    tcp: portProtocols.TCP,
+    udp: portProtocols.UDP,
+    ping: families[family].icmp,
+  }[kind]
   const mask = statusFlags.dnat | (kind === "unanswered" ? statusFlags.seenReply : 0)
   // An old kernel ignores these filters, so they are applied again below.
   const filters: Attributes = {

@@ -45,8 +45,8 @@ export const buildTroupeCommand = (...args: readonly string[]): Pick<Program, "c
 export interface ProcessSupervisor {
   /** Starts the program, and restarts it whenever it exits. */
   start(program: Program | InlineProgram): void
-  /** Sends SIGKILL and disables restarts. Returns false if the program was not running. */
-  kill(name: string): Promise<boolean>
+  /** Sends SIGKILL or another signal, disables restarts, and waits for the exit. Returns false if the program was not running. */
+  kill(name: string, signal?: NodeJS.Signals): Promise<boolean>
   isRunning(name: string): boolean
   pid(name: string): number | undefined
   restarts(name: string): number
@@ -118,12 +118,12 @@ export function createProcessSupervisor(
       launch(entry)
     },
 
-    async kill(name) {
+    async kill(name, signal = "SIGKILL") {
       const entry = entries.get(name)
       if (!entry?.child) return false
       entry.shouldRun = false
       const done = waitForExit(entry)
-      entry.child.kill("SIGKILL")
+      entry.child.kill(signal)
       await done
       return true
     },

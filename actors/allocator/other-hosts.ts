@@ -5,6 +5,7 @@ import {
   apiServerUser,
   findConfiguredAddresses,
   isOtherHost,
+  ownApiUser,
 } from "../../decisions/allocation/addresses-in-use.ts"
 import { findPool } from "../../decisions/allocation/pool-index.ts"
 import { type AllocatorState, enqueueService } from "./allocator-state.ts"
@@ -36,11 +37,13 @@ export function updateKnownUses(state: AllocatorState, resources: ConfigResource
 /** Publishes the API server's addresses that are in a pool. The commands may reach it through a proxy, and see another certificate. */
 export function reportApiAddresses(
   state: AllocatorState,
-  { apiAddresses }: ConfigResources,
+  { apiAddresses, ownApiAddress }: ConfigResources,
   context: AllocatorContext,
 ): void {
-  const pooled = apiAddresses?.filter((address) => findPool(state.directory.definitions, [address]))
+  const all = ownApiAddress === undefined ? apiAddresses : [...new Set([...(apiAddresses ?? []), ownApiAddress])]
+  const pooled = all?.filter((address) => findPool(state.directory.definitions, [address]))
   if (pooled === undefined || isDeepStrictEqual(pooled, state.reportedApiAddresses)) return
   state.reportedApiAddresses = pooled
-  context.send(state.config.writer, { kind: "other-hosts", hosts: new Map(pooled.map((ip) => [ip, apiServerUser])) })
+  const hosts = new Map(pooled.map((ip) => [ip, ip === ownApiAddress ? ownApiUser : apiServerUser]))
+  context.send(state.config.writer, { kind: "other-hosts", hosts })
 }

@@ -5,6 +5,8 @@ import type { DrainingNode } from "../../decisions/draining/segment.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AnnouncerCache } from "./cache.ts"
 import { isLiveMember, type KnownMembers } from "./members.ts"
+import { selectView } from "../../decisions/api-address/service.ts"
+import { apiKey } from "../../decisions/api-address/settings.ts"
 
 /** Describes an address for connection draining. Undefined if no Service in a pool has it. */
 export function collectAddress(ip: Ip, cache: AnnouncerCache, view: ClusterView): DrainingAddress | undefined {
@@ -21,7 +23,9 @@ export function collectAddress(ip: Ip, cache: AnnouncerCache, view: ClusterView)
       standby: decided.standby,
     }
   })
-  return services.length === 0 ? undefined : describeAddress(ip, services, view)
+  return services.length === 0
+    ? undefined
+    : describeAddress(ip, services, selectView(ip === view.api?.ip ? apiKey : "", view))
 }
 
 export const listDrainingNodes = ({ byName }: KnownMembers, view: ClusterView): readonly DrainingNode[] =>

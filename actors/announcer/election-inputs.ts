@@ -85,8 +85,8 @@ function listSpreadEntries(cache: AnnouncerCache, view: ClusterView): readonly S
   const byIp = new Map<string, SpreadPolicyAddress>()
   // If Services share an address, the first Service by `namespace/name` determines which nodes may announce it.
   for (const [key, record] of [...cache.records].sort(([a], [b]) => (a < b ? -1 : 1)))
-    for (const { service, endpoints, shared } of buildDecisionInputs(cache, key, record.service, view)) {
-      const entry = service && buildSpreadEntry(service, endpoints, view, shared)
+    for (const input of buildDecisionInputs(cache, key, record.service, view)) {
+      const entry = input.service && buildSpreadEntry(input.service, input.endpoints, input.view, input.shared)
       if (entry !== undefined && !byIp.has(entry.ip)) byIp.set(entry.ip, entry)
     }
   return [...byIp.values()].sort((a, b) => (a.ip < b.ip ? -1 : 1))

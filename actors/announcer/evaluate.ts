@@ -34,12 +34,17 @@ import { collectDownLinks, collectPassGroups, decideLiveness, listOtherSpeakers 
 import { type DecisionResult, serviceAnnouncerActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
+import { collectApiInputs, isUnconfigured } from "../api-address/inputs.ts"
+import { apiKey } from "../../decisions/api-address/settings.ts"
 
 /** Collects the nodes, speakers and configuration that announcement decisions use. Undefined while one is unknown. */
 function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, cache, members, layer2, drain, health, spreadPolicy } = state
-  const snapshot = configuration.snapshot && limitToKeepers(configuration.snapshot, members.byName)
+  const active = isUnconfigured(state) ? emptySnapshot : configuration.snapshot
+  const snapshot = active && limitToKeepers(active, members.byName)
   if (snapshot === undefined || health === undefined || health.phase === "unknown") return undefined
+  // A speaker that joined without its offer would lose the API server's address for a moment.
+  if (config.apiAddress !== undefined && state.apiOffer === undefined) return undefined
 
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // True if any node is being drained. Otherwise it does not matter which speakers support `troupe drain`.
@@ -67,11 +72,14 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     drained,
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
     leaving: drain.isLeaving || undefined,
+    api: collectApiInputs(state),
   })
   const { resources } = configuration
   const clusterWide = resources && isDeparting(view, config.nodeName) && compileClusterWide(resources)
   return clusterWide ? { ...view, clusterWide } : view
 }
+
+const emptySnapshot: ConfigSnapshot = { pools: new Map(), peers: [] }
 
 const compileClusterWide = memoize((resources: ConfigResources) => compileUsable(resources, {}).snapshot)
 
@@ -115,6 +123,8 @@ export function refreshClusterView(state: AnnouncerState, context: ActorContext<
 function queueAffected(state: AnnouncerState, before: ClusterView, view: ClusterView): void {
   const { cache, pending } = state
   const change = compareViews(before, view)
+  // It has a view of its own, and goes first.
+  if (cache.records.has(apiKey)) queue(state, apiKey)
   if (change === "all") return queueAll(state)
   // A change to the BGPPeers or to the nodes that they select can change how many nodes advertise a Service.
   // The Service's status report includes that number, so refresh the report even if the announcement stays the same.

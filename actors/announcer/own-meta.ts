@@ -1,6 +1,5 @@
 import { nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { selectDownLinks } from "../../decisions/announcement/down-links.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
@@ -10,14 +9,18 @@ import type { NodeHealth } from "../node-health/messages.ts"
 import type { OwnFaults } from "../node-health/faults.ts"
 import { listReplaced } from "./replaced.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
+import type { SpeakerConfiguration } from "./configuration.ts"
+import { isUnconfigured, toApiMeta } from "../api-address/inputs.ts"
+import type { ApiOffer } from "../api-address/messages.ts"
 
 interface MetaInput {
-  readonly config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig" | "hasDraining">
+  readonly config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig" | "hasDraining" | "apiAddress">
   readonly view: ClusterView | undefined
   readonly layer2: { readonly report: Layer2Report | undefined }
   readonly drain: { readonly isPublished: boolean }
   readonly members: Pick<KnownMembers, "membership" | "byName">
-  readonly configuration: { readonly snapshot: ConfigSnapshot | undefined }
+  readonly configuration: Pick<SpeakerConfiguration, "snapshot" | "omissions">
+  readonly apiOffer?: ApiOffer | undefined
   readonly passGroup: number
   readonly provenPlanes?: number | undefined
   readonly own: Pick<OwnFaults, "faults" | "unanswered">
@@ -31,8 +34,10 @@ export function buildOwnNodeMeta(state: MetaInput): NodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined) return undefined
   const lastResort = clusterState?.lastResort?.get(config.nodeName)
   const missingInterfaces = clusterState?.missingInterfaces?.get(config.nodeName)
+  const apiServer = toApiMeta(config.apiAddress, state.apiOffer)
   // A last-resort node cannot wait, because it must say so when it joins.
-  if (layer2Status?.macs === undefined && (lastResort ?? missingInterfaces) === undefined) return undefined
+  if (layer2Status?.macs === undefined && (lastResort ?? missingInterfaces ?? config.apiAddress) === undefined)
+    return undefined
   return omitUndefined({
     version: nodeMetaVersion,
     macs: layer2Status?.macs ?? [],
@@ -41,7 +46,9 @@ export function buildOwnNodeMeta(state: MetaInput): NodeMeta | undefined {
     lastResort,
     missingInterfaces,
     downLinks: clusterState && layer2Status?.down && selectDownLinks(layer2Status.down, clusterState),
-    drained: drain.isPublished || undefined,
+    drained: drain.isPublished || isUnconfigured(state) || undefined,
+    isUnconfigured: (!drain.isPublished && isUnconfigured(state)) || undefined,
+    apiServer,
     isLivenessOff: !config.livenessConfig.liveness || undefined,
     passGroup,
     provenPlanes: state.provenPlanes,

@@ -8,6 +8,8 @@ import { isUnusable } from "./last-resort.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 import type { SpeakerMetrics } from "./messages.ts"
 import { getWholeSnapshot, listAnnounced, listUnannounced, type OutageInput } from "./outages.ts"
+import { selectView } from "../../decisions/api-address/service.ts"
+import { apiKey } from "../../decisions/api-address/settings.ts"
 
 interface MetricsSource {
   readonly cache: Pick<AnnouncerCache, "endpoints">
@@ -73,7 +75,7 @@ export class ServiceMetrics {
           service: record.service,
           endpoints,
           announced: compact(listAnnounced(input, key, record)),
-          unannounced: compact(listUnannounced(input, record, endpoints)),
+          unannounced: compact(listUnannounced(key === apiKey ? toApiInput(input) : input, record, endpoints)),
         }
         this.#entries.set(key, entry)
       }
@@ -82,6 +84,12 @@ export class ServiceMetrics {
     }
     return page
   }
+}
+
+function toApiInput(input: OutageInput): OutageInput {
+  const view = input.view && selectView(apiKey, input.view)
+  const { peers = [] } = input.snapshot ?? {}
+  return { ...input, view, snapshot: view && { ...view.snapshot, peers } }
 }
 
 /** A list that has grown has room for 16 more items. */

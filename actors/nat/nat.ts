@@ -34,6 +34,8 @@ export interface NatConfig {
   readonly openTables: NatTablesOpener
   readonly avoidance: "on" | "off" | "no-gossip"
   readonly ping: "on" | "off"
+  /** True if the actor `api-address` keeps its table. Otherwise this one deletes it. */
+  readonly hasApiAddress?: boolean
 }
 
 type Message =
@@ -47,6 +49,7 @@ type Context = ActorContext<Message>
 
 interface FamilyTables {
   readonly forgetFlows: NatTables["forgetFlows"]
+  readonly removeApiTable: () => void
   readonly avoider: Avoider
   readonly ping: NatTable<PingHead, Sources>
   readonly loop: NatTable<readonly string[], true>
@@ -87,7 +90,17 @@ export const natActor: Actor<NatConfig, NatState, Message> = {
     function open(family: IpFamily): FamilyTables {
       const kernel = config.openTables(family)
       const [ping, loop] = [new NatTable(kernel.ping), new NatTable(kernel.loop)]
-      return { forgetFlows: kernel.forgetFlows, avoider: new Avoider(kernel), ping, loop, stalePings: new Set() }
+      // A write would disturb `iptables-save`, so a table that is not there is not deleted.
+      const removeApiTable = () => void (kernel.apiServer.check().ok || kernel.apiServer.remove())
+      if (config.hasApiAddress !== true) removeApiTable()
+      return {
+        forgetFlows: kernel.forgetFlows,
+        removeApiTable,
+        avoider: new Avoider(kernel),
+        ping,
+        loop,
+        stalePings: new Set(),
+      }
     }
     return {
       config,
@@ -129,7 +142,8 @@ function handle(state: NatState, message: Message, context: Context): void {
       return
     case "remove-nat-tables":
       state.isRemoved = true
-      for (const { avoider, ping, loop, forgetFlows } of Object.values(state.tables)) {
+      for (const { avoider, ping, loop, forgetFlows, removeApiTable } of Object.values(state.tables)) {
+        removeApiTable()
         for (const table of [avoider.table, ping, loop]) table.keep(undefined, getNowMs(context))
         if (ping.entries.size > 0) forgetFlows("ping", ({ address }) => ping.entries.has(address))
       }

@@ -22,7 +22,7 @@ import { type OtherHostsReport, otherHostsTopic, type ScoutingPlan, scoutingTopi
 
 interface ScoutConfig {
   readonly nodeName: string
-  readonly api: ClusterApi
+  readonly api: Pick<ClusterApi, "watch" | "reportOtherHosts">
 }
 
 type Message =

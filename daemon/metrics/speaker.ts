@@ -12,6 +12,7 @@ import { exportRouteImportMetrics } from "./import.ts"
 import { exportClientMetrics } from "./metrics.ts"
 import { exportWitnessMetrics } from "./witness.ts"
 import type { WorkQueueMetrics } from "./work.ts"
+import { exportApiAddressMetrics } from "./api-address.ts"
 
 const drainCauses = ["drain-command", "drain-taint", "out-of-service", "leaving"] as const
 const frameDropReasons = [
@@ -57,6 +58,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   exportWitnessMetrics(exporter, metrics.witness)
   exportDrainingMetrics(exporter, metrics.draining)
   exportNatMetrics(exporter, metrics.nat)
+  exportApiAddressMetrics(exporter, metrics.apiAddress)
 
   exportBgpMetrics(exporter, sessions)
   exportRouteImportMetrics(exporter, sessions, metrics)

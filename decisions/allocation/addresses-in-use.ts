@@ -18,6 +18,8 @@ export interface AddressUse {
    * so only if it has watched the address since its assignment, no node has been elected for it before, and its pool has no BGP.
    */
   readonly isWithheld?: true
+  /** The speakers announce this `api-server` address, so no Service gets it, even on request. */
+  readonly isAnnounced?: true
   /** A sentence such as "10.0.0.1 is also the address of node n1". */
   readonly text: string
 }
@@ -33,10 +35,11 @@ export const isOtherHost = (use: AddressUse | undefined): boolean =>
 
 /** A Service on the API server's usual port is its front end, whose address is in the certificate for that reason. */
 export const isOwnUse = (use: AddressUse, { ports }: ParsedService): boolean =>
-  use.kind === "api-server" && ports.some(({ port }) => port === 6443)
+  use.kind === "api-server" && !use.isAnnounced && ports.some(({ port }) => port === 6443)
 
 /** Stands for the API server in `OtherHosts`. */
 export const apiServerUser = "api-server"
+export const ownApiUser = `${apiServerUser} announced`
 
 function addUse(
   uses: Map<Ip, AddressUse>,
@@ -70,15 +73,18 @@ const listWideCidrs = memoize(({ spec }: ConfigResources["pools"][number]) =>
  * speaker lists up to four gateways in the condition `Gateways` of its ConfigurationState, and never announces them.
  */
 export function findConfiguredAddresses(resources: ConfigResources): AddressesInUse {
-  const { nodes, peers, pools, gateways = [], apiAddresses } = resources
+  const { nodes, peers, pools, gateways = [], apiAddresses, ownApiAddress } = resources
   const uses = new Map<Ip, AddressUse>()
   const reports = gateways.toSorted((a, b) => (a.node < b.node ? 1 : -1))
   const hosts = reports.flatMap(({ otherHosts = [] }) => [...otherHosts])
   for (const [address, user] of hosts)
-    if (user !== apiServerUser && !uses.get(address)?.isWithheld) uses.set(address, toAnswer(address, user))
+    if (!user.startsWith(apiServerUser) && !uses.get(address)?.isWithheld) uses.set(address, toAnswer(address, user))
   // A command knows these from the controller's report.
   const reported = hosts.flatMap(([address, user]) => (user === apiServerUser ? address : []))
   addUse(uses, "api-server", apiAddresses ?? reported, "an address of the API server")
+  const own = ownApiAddress ?? (apiAddresses ? undefined : hosts.find(([, user]) => user === ownApiUser)?.[0])
+  if (own !== undefined)
+    uses.set(own, { kind: "api-server", text: `${own} is also the API server's address`, isAnnounced: true })
   for (const { node, addresses } of reports) addUse(uses, "router", addresses, `the gateway of node ${node}`)
 
   for (const peer of peers) {

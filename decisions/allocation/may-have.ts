@@ -80,7 +80,8 @@ export function checkRules(facts: Facts, addresses: readonly Ip[], wish: WishKin
       const isAnswered = use?.kind === "answered" || use?.kind === "api-server"
       const isBarred = wish === "awaited" || wish === "retained" ? barsReturn(use) : barsReturn(use) || isAnswered
       const isNamed = wish === "requested" || wish === "additional" || wish === "reserved"
-      if (use !== undefined && isBarred && !isNamed) return { kind: "address-barred", text: use.text }
+      if (use !== undefined && (use.isAnnounced || (isBarred && !isNamed)))
+        return { kind: "address-barred", text: use.text }
     }
   return undefined
 }

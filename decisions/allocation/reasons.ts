@@ -254,8 +254,10 @@ export const describeAvoided = (pool: string): string =>
 
 const describeRouter = (use: string): string => `${use}, and a router's address is never assigned`
 
-export const describeUse = ({ kind, text }: AddressUse): string =>
-  kind === "router" ? describeRouter(text) : `${text}, and is assigned only on request`
+export const describeUse = ({ kind, text, isAnnounced }: AddressUse): string =>
+  kind === "router"
+    ? describeRouter(text)
+    : `${text}, and is ${isAnnounced ? "never assigned" : "assigned only on request"}`
 
 const maxListed = 5
 

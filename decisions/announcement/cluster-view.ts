@@ -3,6 +3,7 @@ import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { Signs } from "./fitness.ts"
 import type { ElectionMeta } from "./policies.ts"
 import type { RingSupport } from "./ring-rules.ts"
+import type { ApiInputs } from "../api-address/service.ts"
 
 /** An immutable snapshot of the cluster state from which this speaker decides which Services to announce. */
 export interface ClusterView extends RingSupport, Signs {
@@ -32,6 +33,8 @@ export interface ClusterView extends RingSupport, Signs {
   readonly passGroups?: ReadonlyMap<string, number>
   /** True if fast failover is on. The speaker then works out in advance when it must take over each layer 2 address. */
   readonly hasFailoverRanks?: boolean
+  /** Absent unless the API server has an address. */
+  readonly api?: ApiInputs
   /** Inputs for layer 2 election policies. Absent if no L2Advertisement sets a policy, or if no gossip data is available. */
   readonly election?: ElectionMeta
 }

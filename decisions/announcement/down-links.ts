@@ -2,6 +2,7 @@ import { type DownLinks, hashName } from "../../cluster/node-meta.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ClusterView } from "./cluster-view.ts"
+import { listAllPools } from "../api-address/service.ts"
 
 /**
  * Filters this node's failed links to those that matter for layer 2: interfaces that appear in an L2Advertisement, and subnets
@@ -17,7 +18,7 @@ export function selectDownLinks(
   const interfaces = failedLinks.interfaces.filter((name) => clusterState.interfaces?.has(name)).map(hashName)
   const subnets = failedLinks.subnets.filter((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
-    const blocks = clusterState.snapshot.pools.values().flatMap((pool) => pool.blocks)
+    const blocks = listAllPools(clusterState).flatMap((pool) => pool.blocks)
     return (
       prefix && blocks.some((block) => prefixContains(prefix, block.address) || prefixContains(block, prefix.address))
     )

@@ -27,7 +27,13 @@ export const parseTaintKeys = (text: string): readonly string[] => text.split(/[
 
 /** Why a node announces nothing. */
 export type IneligibleReason =
-  "network-unavailable" | "exclude-label" | "out-of-service" | "drain-taint" | "drain-command" | "leaving"
+  | "network-unavailable"
+  | "exclude-label"
+  | "out-of-service"
+  | "drain-taint"
+  | "drain-command"
+  | "leaving"
+  | "no-api-server"
 /** Why it announces an address only if no other node can. It stays a candidate, so a wrong sign cannot take a Service down. */
 export type LastResortReason = NodeDeparture | "tainted" | ReportedLastResort | "no-interface" | FaultCause
 export type UnfitReason = IneligibleReason | "link-down" | LastResortReason
@@ -75,6 +81,8 @@ export const settleMs = 15_000
 export const rows = {
   "network-unavailable": { severity: "down", scope: "node", source: "node", withdrawal: "nodeNetworkUnavailable",
     text: "the node has the condition NetworkUnavailable" },
+  "no-api-server": { severity: "down", scope: "addresses", source: "speaker", withdrawal: "noApiServer",
+    text: "the node has no ready API server" },
   "exclude-label": { severity: "barred", scope: "node", source: "node", withdrawal: "nodeLabeledExcludeBalancers",
     text: `the node has the label ${excludeLabel}` },
   "out-of-service": { severity: "down", scope: "node", source: "node", withdrawal: "nodeOutOfService",
@@ -145,14 +153,17 @@ export interface Signs {
   readonly drained?: ReadonlySet<string>
   /** True while this speaker shuts down. */
   readonly leaving?: boolean
+  /** Set only for the API server's address: the nodes that offer their own server (`decisions/api-address/`). */
+  readonly apiServers?: ReadonlySet<string>
 }
 
-type BarsView = Pick<Signs, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving">
+type BarsView = Pick<Signs, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving" | "apiServers">
 
 /** Returns the first reason why a node announces nothing. A missing Node object is none. */
 export function findIneligibleReason(view: BarsView, name: string): IneligibleReason | undefined {
   const node = view.nodes.get(name)
   if (node?.networkUnavailable === true) return "network-unavailable"
+  if (view.apiServers?.has(name) === false) return "no-api-server"
   if (!view.ignoreExcludeLoadBalancer && node && Object.hasOwn(node.labels, excludeLabel)) return "exclude-label"
   if (isTainted(node, [outOfServiceTaint])) return "out-of-service"
   if (view.leaving === true && name === view.nodeName) return "leaving"

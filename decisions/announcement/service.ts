@@ -41,7 +41,7 @@ export type ServiceReason =
   | { readonly rule: "retired" }
   | { readonly rule: "invalid-address"; readonly text: string }
   | { readonly rule: "address-not-allowed"; readonly ips: readonly Ip[] }
-  | { readonly rule: "gateway"; readonly ip: Ip }
+  | { readonly rule: "gateway" | "api-address"; readonly ip: Ip }
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
 export type ServiceVerdict = Verdict<ServiceDecision, ServiceReason>
@@ -70,6 +70,7 @@ export function decideService(
     const ip = parseIp(text)
     if (ip === undefined) return stop("invalidIP", { rule: "invalid-address", text })
     if (view.gateways?.includes(ip)) return stop("ipNotAllowed", { rule: "gateway", ip })
+    if (view.api?.ip === ip) return stop("ipNotAllowed", { rule: "api-address", ip })
     ips.push(ip)
   }
   const [first, ...others] = ips
@@ -136,6 +137,8 @@ export function describeServiceReason(reason: ServiceReason): string {
       return `no single pool contains ${reason.ips.join(", ")}`
     case "gateway":
       return `${reason.ip} is the address of this node's gateway`
+    case "api-address":
+      return `${reason.ip} is the API server's address`
     case "pool":
       return `${reason.ips.join(", ")} from pool ${reason.pool}`
   }

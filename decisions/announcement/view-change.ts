@@ -102,6 +102,7 @@ const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): 
 const getClusterWideInputs = (view: ClusterView) => ({
   ...view,
   nodes: undefined,
+  api: view.api?.ip,
   drained: undefined,
   speakerNodes: undefined,
   lastResort: undefined,

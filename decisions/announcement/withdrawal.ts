@@ -22,3 +22,4 @@ export type WithdrawalReason =
   | "nodeOutOfService"
   | "nodeDrained"
   | "speakerStopping"
+  | "noApiServer"

@@ -6,6 +6,7 @@ import type { Family } from "./expressions.ts"
 import { describeLoop } from "./loop.ts"
 import { describePing } from "./ping.ts"
 import { Table } from "./table.ts"
+import { describeApiServer } from "./api-server.ts"
 
 /** Returns access to the tables of `common/nat-tables.ts`. No table of draining can have such a name. */
 export function createNatTables(installation: string, family: Family): NatTables {
@@ -14,6 +15,7 @@ export function createNatTables(installation: string, family: Family): NatTables
     avoidance,
     ping: new Table({ name: `${installation}_ping`, family }, describePing(family)),
     loop: new Table({ name: `${installation}_loop`, family }, describeLoop(family)),
+    apiServer: new Table({ name: `${installation}_api`, family }, describeApiServer(family)),
     readCounts() {
       const [seen, crowded] = [avoidance.readCounter("seen"), avoidance.readCounter("crowded")]
       if (!seen.ok) return seen

@@ -20,6 +20,7 @@ import { systemTime, type Time } from "./connection/time.ts"
 import type { WriterContext } from "./writers/writer.ts"
 import { leaseCollection } from "./connection/collections.ts"
 import { requestObject } from "./connection/requests.ts"
+import type { Ip } from "../../protocols/ip.ts"
 
 export interface ClusterApiOptions {
   /** The namespace in which Troupe is installed. */
@@ -32,6 +33,7 @@ export interface ClusterApiOptions {
   readonly isSpeaker?: boolean
   /** A speaker's own Node, whose annotations BGPPeers can read. */
   readonly nodeName?: string
+  readonly ownApiAddress?: Ip | undefined
   readonly log: Log
   readonly time?: Time
 }
@@ -71,6 +73,7 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
     namespace,
     isSpeaker,
     nodeName: options.nodeName,
+    ownApiAddress: options.ownApiAddress,
     readExtras,
     onServiceChange: (key, object) => writer.observe(key, object),
     onPool: (pool) => poolStatuses.observe(pool),

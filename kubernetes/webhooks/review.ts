@@ -36,7 +36,7 @@ export type ReviewResult =
 /** A kind of resource, such as `pools`, whose existing objects the admission webhook may have to list to validate a request. */
 export type NeededKind = Exclude<
   keyof ConfigResources,
-  "bfdProfiles" | "passwordSecrets" | "namespaces" | "gateways" | "apiAddresses"
+  "bfdProfiles" | "passwordSecrets" | "namespaces" | "gateways" | "apiAddresses" | "ownApiAddress"
 >
 
 const allowed: ReviewResult = { decision: "allowed", warnings: [] }

@@ -144,8 +144,8 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
         await Promise.all(names.map((name) => processes.kill(name)))
         const survivor = layout.nodes.find(({ name }) => processes.isRunning(`${name}-kube-apiserver`))
         if (survivor === undefined) return
-        for (const client of [layout.controlPlane, ...layout.nodes.slice(3)])
-          await routeApiTraffic(layout, client, survivor)
+        const workers = layout.apiAddresses.length > 0 ? [] : layout.nodes.slice(3)
+        for (const client of [layout.controlPlane, ...workers]) await routeApiTraffic(layout, client, survivor)
       },
 
       async powerOn(host) {

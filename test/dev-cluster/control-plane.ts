@@ -7,7 +7,7 @@ import { getProgramPath } from "./programs/build.ts"
 import { type ClusterLayout, listAddresses, type NodeHost } from "./layout.ts"
 import { createAuthority, issueCertificate } from "./openssl.ts"
 import { withParentDeathSignal } from "./process.ts"
-import { apiPort, buildEtcdArguments, routeApiTraffic } from "./stacked.ts"
+import { apiPort, buildEtcdArguments, routeApiTraffic, runShellOnHost } from "./stacked.ts"
 import type { ObjectOf } from "../../kubernetes/objects.ts"
 
 const proxyUser = "system:kube-proxy"
@@ -58,10 +58,13 @@ export async function startControlPlane(
   // Use `localhost`, because the API server's self-signed certificate is not valid for 127.0.0.1.
   writeUserKubeconfig(getKubeconfigPath(cluster), adminUser.name, `https://localhost:${localPort}`)
 
+  const [shared] = cluster.apiAddresses
+  const [sharedUrl, ownUrl] = shared ? [`https://${shared}:${apiPort}`, `https://localhost:${apiPort}`] : [url, url]
   if (isStacked) {
-    for (const [i, host] of [...cluster.nodes, cluster.controlPlane].entries())
+    for (const [i, host] of [...(shared ? [] : cluster.nodes), cluster.controlPlane].entries())
       await routeApiTraffic(cluster, host, hosts[i % hosts.length] ?? host)
   }
+  if (shared && hosts[0]) await runShellOnHost(hosts[0], `ip address add ${shared}/32 dev eth0`)
 
   const binaries = path.dirname(await getProgramPath("kube-apiserver"))
 
@@ -99,8 +102,8 @@ export async function startControlPlane(
   ]
 
   const commonArguments = [`--leader-elect=${isStacked}`, "--secure-port=0"]
-  const asManager = writeUserKubeconfig(`${directory}/controller-manager.kubeconfig`, managerUser)
-  const asScheduler = writeUserKubeconfig(`${directory}/scheduler.kubeconfig`, schedulerUser)
+  const asManager = writeUserKubeconfig(`${directory}/controller-manager.kubeconfig`, managerUser, ownUrl)
+  const asScheduler = writeUserKubeconfig(`${directory}/scheduler.kubeconfig`, schedulerUser, ownUrl)
   const defineControllers = (host: Host) => [
     defineProgram(host, "kube-controller-manager", [
       asManager,
@@ -120,8 +123,9 @@ export async function startControlPlane(
         .filter((host) => host.name === name)
         .flatMap((host) => [...defineServers(host), ...defineControllers(host)]),
     writeNodeKubeconfigs(node) {
-      writeUserKubeconfig(`${cluster.directory}/${node.name}/kube-proxy.kubeconfig`, proxyUser)
-      writeUserKubeconfig(`${cluster.directory}/${node.name}/kubeconfig`, getNodeUser(node))
+      writeUserKubeconfig(`${cluster.directory}/${node.name}/kube-proxy.kubeconfig`, proxyUser, sharedUrl)
+      const server = hosts.includes(node) ? ownUrl : sharedUrl
+      writeUserKubeconfig(`${cluster.directory}/${node.name}/kubeconfig`, getNodeUser(node), server)
     },
     startControllers() {
       for (const controller of hosts.flatMap(defineControllers)) processes.start(controller)
@@ -140,7 +144,7 @@ function writeCertificates(cluster: ClusterLayout, directory: string, stacked: r
   const hosts = [cluster.controlPlane, ...stacked].flatMap((host) => listAddresses(cluster, host))
   issueCertificate(directory, "apiserver", {
     issuer: authority,
-    hosts: ["localhost", "10.96.0.1", "fd00:10:96::1", ...hosts],
+    hosts: ["localhost", "10.96.0.1", "fd00:10:96::1", ...hosts, ...cluster.apiAddresses],
   })
   return authority.certFile
 }

@@ -10,6 +10,11 @@ export interface NodeSettings {
   readonly firewall: (typeof firewalls)[number]
   /** If true, nodes, Pods, Services and the API server have only IPv6 addresses. Not with `stacked`. Default: dual-stack. */
   readonly isIpv6Only: boolean
+  /**
+   * With `stacked`: further addresses in the servers' certificate. The workers and all kube-proxies use the first, which node-1
+   * has on its interface at the start. The rest of a control plane node uses its own server, as with kubeadm.
+   */
+  readonly apiAddresses: readonly string[]
 }
 
 /** The hosts and addresses of the development cluster. Adds a control plane host and Pod CIDRs to the virtual test network. */
@@ -26,7 +31,7 @@ export interface NodeHost extends Host {
 export function createClusterLayout(
   name: string,
   nodes: number,
-  { proxyMode = "iptables", firewall = "drop", isIpv6Only = false }: Partial<NodeSettings>,
+  { proxyMode = "iptables", firewall = "drop", isIpv6Only = false, apiAddresses = [] }: Partial<NodeSettings>,
 ): ClusterLayout {
   const lab = createLabLayout(name, nodes)
   return {
@@ -34,6 +39,7 @@ export function createClusterLayout(
     proxyMode,
     firewall,
     isIpv6Only,
+    apiAddresses,
     controlPlane: {
       name: "control-plane",
       namespace: `troupe-${name}-control-plane`,

@@ -1,5 +1,6 @@
 import { createSocket } from "node:dgram"
 import { request } from "node:http"
+import https from "node:https"
 import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
@@ -55,7 +56,8 @@ export function startPollingClient(
   serviceIp: string,
   /** `sequential` avoids recently used source ports. `ephemeral` lets the kernel choose them, as for an ordinary client. */
   sourcePorts: "sequential" | "ephemeral" = "sequential",
-  protocol: "http" | "udp" = "http",
+  /** `readyz` asks an API server. */
+  protocol: "http" | "udp" | "readyz" = "http",
   /** The source address of the requests. With `x.y.*.*`, each request has another. */
   from = "",
 ): PollingClient {
@@ -126,6 +128,17 @@ function sendRequest(host: string, localPort: number | undefined, localAddress?:
   })
 }
 
+function askServer(host: string, localPort: number | undefined): Promise<AttemptResult> {
+  return new Promise((resolve) => {
+    const options = { host, port: 6443, path: "/readyz", localPort, agent: false, rejectUnauthorized: false }
+    const sent = https.get({ ...options, signal: AbortSignal.timeout(timeoutMs) }, (response) => {
+      response.resume()
+      resolve(response.statusCode === 200 ? { answer: "ok" } : { error: `status ${response.statusCode}` })
+    })
+    sent.on("error", (error: NodeJS.ErrnoException) => resolve({ error: error.code ?? error.message }))
+  })
+}
+
 /** Sends one datagram, and does not repeat it. */
 function sendQuery(host: string, localPort: number | undefined, localAddress?: string): Promise<AttemptResult> {
   const socket = createSocket(host.includes(":") ? "udp6" : "udp4")
@@ -138,6 +151,7 @@ function sendQuery(host: string, localPort: number | undefined, localAddress?: s
 }
 
 if (process.send !== undefined && process.argv[1] === fileURLToPath(import.meta.url)) {
-  void sendForever(process.argv[2] === "udp" ? sendQuery : sendRequest, process.argv.slice(3))
+  const senders = { http: sendRequest, udp: sendQuery, readyz: askServer }
+  void sendForever(senders[process.argv[2] as keyof typeof senders], process.argv.slice(3))
   process.on("disconnect", () => process.exit())
 }

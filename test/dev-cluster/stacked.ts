@@ -39,7 +39,7 @@ const deletePodLinks =
 
 /** Clears a node's sockets, Pod links, conntrack entries and rules, as a reboot would. Killing processes leaves these behind. */
 export async function resetNetworkState(host: Host): Promise<void> {
-  const deleteRules = `for table in troupe troupe_avoid troupe_ping troupe_loop; do nft delete table ip $table; nft delete table ip6 $table; done; ${deleteProxyRules}`
+  const deleteRules = `for table in troupe troupe_avoid troupe_ping troupe_loop troupe_api; do nft delete table ip $table; nft delete table ip6 $table; done; ${deleteProxyRules}`
   await runShellOnHost(
     host,
     `ss --kill --tcp; ${deletePodLinks}; ${deleteRules}; ! command -v conntrack || conntrack --flush`,

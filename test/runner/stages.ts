@@ -120,6 +120,7 @@ export const nightlyStages: Stages = {
   dashboard: () => runScript("test/e2e/page/cluster-nightly.ts"),
   "dead-pods": () => runScript("test/e2e/cluster/dead-pods-nightly.ts"),
   ping: () => runScript("test/e2e/cluster/ping-nightly.ts"),
+  "api-address": () => runScript("test/e2e/cluster/api-address-nightly.ts"),
   "power-cut": () => runScript("test/e2e/cluster/power-cut-nightly.ts"),
   recovery: () => runScript("test/e2e/cluster/recovery-nightly.ts"),
   frr: () => runScript("test/e2e/cluster/frr-nightly.ts"),

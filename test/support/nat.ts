@@ -87,6 +87,7 @@ export const openMemoryTables = () => ({
   avoidance: new MemoryTable<null, AvoidedAddress>(),
   ping: new MemoryTable<PingHead, Sources>(),
   loop: new MemoryTable<readonly string[], true>(),
+  apiServer: new MemoryTable<string, readonly number[]>(),
   readCounts: () => ok({ seen: 1, crowded: 0 }),
   forgetFlows: () => ok(undefined),
 })

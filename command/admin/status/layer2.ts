@@ -8,6 +8,7 @@ import { listCandidates } from "../../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable, toKeyValueTableRows } from "../table.ts"
 import { describeDraining } from "./draining.ts"
 import { listNatRows } from "./nat.ts"
+import { describeApiAddress } from "../health/api-address.ts"
 
 /** Which nodes announce one Service by layer 2, or why none does, merged from the status of all speakers. */
 interface Layer2ServiceState {
@@ -106,7 +107,8 @@ export function describeSpeaker(status: SpeakerStatus): string {
     ["BFD", status.sessionsUnknown ? "unknown" : bfd],
   )
 
-  return `${node}\n${formatTable(rows.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
+  const table = formatTable(rows.map(([label = "", text = ""]) => [`  ${label}`, text]))
+  return [node, table, ...describeApiAddress([status]).map((line) => `  ${line}`)].join("\n")
 }
 
 function listLivenessRows(liveness: SpeakerStatus["liveness"]): readonly (readonly string[])[] {

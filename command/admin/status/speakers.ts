@@ -6,6 +6,7 @@ import { formatTable } from "../table.ts"
 import { listHoldNotes } from "./bgp.ts"
 import { listDrainingNotes, summarizeDraining } from "./draining.ts"
 import { listNatNotes } from "./nat.ts"
+import { describeApiAddress } from "../health/api-address.ts"
 
 /** Formats a table with one row for each speaker. Below the table, lists the nodes that are not allowed to announce Services. */
 export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
@@ -35,6 +36,7 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
   const titles = ["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"]
   return [
     formatTable([hasDraining ? [...titles, "KEEPS CONNS"] : titles, ...rows]),
+    ...describeApiAddress(statuses),
     ...notes,
     ...listPatienceNotes(statuses),
     ...listDrainingNotes(statuses),

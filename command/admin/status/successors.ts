@@ -2,6 +2,7 @@ import type { DrainedService, DrainStatus } from "../../../actors/announcer/drai
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { memoize } from "../../../common/collections.ts"
 import { findSubnet } from "../../../diagnosis/subnets.ts"
+import { apiKey } from "../../../decisions/api-address/settings.ts"
 
 // A speaker knows which other nodes are configured to announce. Only they know whether they do, or can.
 
@@ -16,9 +17,9 @@ export function isAnnouncing(status: DrainStatus, { service, protocol, ips, rout
 }
 
 /** Says why the speaker of `next` could not serve a layer 2 Service of the node `from`. Returns undefined if it could. */
-export function findObstacle(next: SpeakerStatus, from: string, { ips }: DrainedService): string | undefined {
+export function findObstacle(next: SpeakerStatus, from: string, { service, ips }: DrainedService): string | undefined {
   if (next.lacksNetRaw) return "lacks NET_RAW"
-  if (next.kubeProxyUp === false) return "has no working kube-proxy"
+  if (next.kubeProxyUp === false && service !== apiKey) return "has no working kube-proxy"
   if (typeof next.gossip === "string") return next.lastResort === "no-interface" ? "lacks the interface" : undefined
   const { members } = next.gossip
   const isAttached = (node: string, ip: string) => {

@@ -5,6 +5,7 @@ import { addClusterScopedOptions, addInstallationOptions, outputOption } from ".
 export function addCheckCommand(program: TroupeCommand, exit: (code: number) => void): void {
   addClusterScopedOptions(addInstallationOptions(program.command("check")))
     .description("Check whether a cluster is ready for Troupe")
+    .option("--api-server-address <ip>", "also check whether the API server can get this address")
     .addOption(outputOption())
     .notes(`
 Checks the versions of Kubernetes and the nodes, your permissions, host ports in use, kube-proxy, other load balancers, CNIs

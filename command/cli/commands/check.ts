@@ -38,9 +38,12 @@ import { listArchivedCollections } from "../collect/collections.ts"
 import { checkMigration, type MigrationCheck } from "../check/metallb/check.ts"
 import { findStorageNamespace, helmReleaseCollection } from "../check/metallb/flux.ts"
 import { type DetectedInstallation, detectInstallation, listSpeakerSets } from "../check/installed.ts"
+import { checkApiAddress, findInstalledApiIp, readApiCheck } from "../check/api-address.ts"
+import { parseApiIp } from "../../../daemon/flags/api-address.ts"
 
 export interface CheckOptions extends ClusterOptions {
   readonly troupeNamespace: string
+  readonly apiServerAddress?: string
   readonly output: OutputFormat
 }
 
@@ -68,6 +71,7 @@ const created = [
  * @throws {UserError} if the cluster cannot be read.
  */
 export function runCheckCommand(options: CheckOptions): Promise<number> {
+  const wantedApiIp = parseApiIp(options.apiServerAddress ?? "")
   return withCluster(options, async (cluster) => {
     const { troupeNamespace: installNamespace } = options
     const [version, common, denied, installations] = await Promise.all([
@@ -98,7 +102,11 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
     )
     const admission = await checkAdmission(cluster, [...common, ...objects], installNamespace, installed)
     const upgrade = installed?.isTroupe ? await readUpgrade(cluster, installed) : []
-    const own = [...upgrade, ...admission, ...checkDataPlane([...common, ...cilium], installNamespace)]
+    const ip = wantedApiIp ?? findInstalledApiIp(common, installNamespace)
+    const api = ip
+      ? checkApiAddress(await readApiCheck(cluster, { ip, objects: common, namespace: installNamespace }))
+      : []
+    const own = [...upgrade, ...admission, ...api, ...checkDataPlane([...common, ...cilium], installNamespace)]
     const found = checkMigration([...trusted, ...objects, ...cilium], installNamespace, release, [...general, ...gaps])
 
     const check = omitUndefined<MigrationCheck>({

@@ -37,7 +37,12 @@ In a cluster that runs MetalLB, the command only reads, and connects only from t
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed, this machine does not reach
 the Service, or no port of a named Service has answered.`)
     .action(async (words: string[], options) => {
-      const { name, ...selection } = await (await import("./diagnose-target.ts")).resolveDiagnoseTarget(words, options)
+      const { resolveDiagnoseTarget } = await import("./diagnose-target.ts")
+      const target = await resolveDiagnoseTarget(words, options).catch(async (thrown: unknown) =>
+        (await import("./api-address.ts")).explainApiAddress(words.join(" "), options, thrown),
+      )
+      if (typeof target === "number") return exit(target)
+      const { name, ...selection } = target
       const verbose = options.verbose === true || options.output === "wide"
       exit(await (await import("./diagnose.ts")).runDiagnoseCommand(name, { ...options, ...selection, verbose }))
     })

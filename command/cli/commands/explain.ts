@@ -63,7 +63,14 @@ export async function runExplainServiceCommand(
     },
   )
   if (present instanceof ListsForbiddenError) return explainAsTeam(name, options, present)
-  const keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)
+  let keys: readonly string[]
+  try {
+    keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)
+  } catch (thrown) {
+    const { state, socket: _, ...cluster } = options
+    if (state !== undefined) throw thrown
+    return (await import("./api-address.ts")).explainApiAddress(name, cluster, thrown)
+  }
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
   const workloads = await readRefusals(present.objects, keys, options)
   // Unless a speaker answers, all Services share one analysis of the cluster.

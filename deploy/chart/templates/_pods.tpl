@@ -87,6 +87,9 @@ affinity:
 {{- if include "troupe.hasAddressSources" .root }}
 - --address-sources
 {{- end }}
+{{- with $values.apiServer.address }}
+- --api-server-address={{ . }}
+{{- end }}
 {{- if $values.chaos.enabled }}
 - --debug-kill
 {{- end }}

@@ -50,6 +50,11 @@ spec:
           operator: Exists
           effect: NoSchedule
         {{- end }}
+        {{- if .Values.apiServer.address }}
+        # The servers of k3s and RKE2 often have this taint.
+        - key: CriticalAddonsOnly
+          operator: Exists
+        {{- end }}
         {{- with $speaker.tolerations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -106,6 +111,14 @@ spec:
             {{- end }}
             {{- if eq (toString $speaker.answerPing) "false" }}
             - --answer-ping=false
+            {{- end }}
+            {{- if .Values.apiServer.address }}
+            {{- with .Values.apiServer.ports }}
+            - --api-server-ports={{ join "," . }}
+            {{- end }}
+            {{- with .Values.apiServer.bgpAdvertisement }}
+            - --api-server-advertisement={{ . }}
+            {{- end }}
             {{- end }}
             {{- with $witness.url }}
             - {{ printf "--witness=%s" . | quote }}
@@ -202,7 +215,7 @@ spec:
                 {{- if $frr }}
                 - DAC_OVERRIDE
                 {{- end }}
-                {{- if or $speaker.routeImport (include "troupe.hasDraining" .) }}
+                {{- if or $speaker.routeImport .Values.apiServer.address (include "troupe.hasDraining" .) }}
                 - NET_ADMIN
                 {{- end }}
                 {{- if $speaker.realtimePriority }}

@@ -10,11 +10,14 @@ export interface ClientTls {
   readonly key?: string | Buffer
   readonly rejectUnauthorized?: boolean
   readonly servername?: string
+  /** No setting of a kubeconfig: where to try first. That server must have the same name in its certificate. */
+  readonly nearby?: { readonly host: string; readonly port: number }
 }
 
 /** Returns options for `tls.connect` that reach and trust the servers that Go does, where Node's defaults would not. */
 export function toTlsOptions({
   servername,
+  nearby: _,
   ...options
 }: ClientTls): tls.ConnectionOptions & Partial<TcpSocketConnectOpts> {
   return {

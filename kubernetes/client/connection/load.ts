@@ -17,6 +17,8 @@ export interface LoadOptions {
   readonly time?: Time
   /** Path prefix of the ServiceAccount files, for tests. */
   readonly root?: string
+  /** Changes the login that was found. */
+  readonly adapt?: (login: ClusterLogin) => ClusterLogin
 }
 
 /** How often kubectl obeys `Retry-After` for one request. The daemons back off in their watches and writers instead. */
@@ -33,7 +35,13 @@ export async function loadApiClient(options: LoadOptions = {}): Promise<Result<A
   } catch (thrown) {
     return err(`${from}: ${login.describeFailure(thrown)}`)
   }
-  return ok(createApiClient(login, options.time ?? systemTime, options.isCommand ? commandRetries : 0))
+  return ok(
+    createApiClient(
+      options.adapt?.(login) ?? login,
+      options.time ?? systemTime,
+      options.isCommand ? commandRetries : 0,
+    ),
+  )
 }
 
 interface FoundLogin {

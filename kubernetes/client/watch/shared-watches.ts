@@ -32,6 +32,7 @@ import { createEndpointsFeed, createObjectFeed, type ClusterChangeFeed, createDe
 import { subscribeToFeeds } from "./watch.ts"
 import { trackOwnAnnotations } from "./own-annotations.ts"
 import type { ApiObject, Service } from "../../objects.ts"
+import type { Ip } from "../../../protocols/ip.ts"
 
 export interface SharedWatchOptions {
   readonly cluster: ApiClient
@@ -41,6 +42,8 @@ export interface SharedWatchOptions {
   readonly isSpeaker: boolean
   /** A speaker's own Node. */
   readonly nodeName?: string | undefined
+  /** See `ConfigResources.ownApiAddress`. */
+  readonly ownApiAddress?: Ip | undefined
   /** Receives the text of the ConfigMap `bgpextras`, which holds raw FRR configuration. */
   readonly readExtras: ((text: string) => void) | undefined
   /**
@@ -229,7 +232,10 @@ export class SharedClusterWatches {
           collectResources(resources, nodes, namespaces, secrets, gateways),
         )
         const apiAddresses = isSpeaker ? [] : cluster.listServerAddresses()
-        return (on) => on.configuration?.(apiAddresses.length > 0 ? { ...configuration, apiAddresses } : configuration)
+        const { ownApiAddress } = this.#options
+        const known = { ...(apiAddresses.length > 0 && { apiAddresses }), ...(ownApiAddress && { ownApiAddress }) }
+        const all = isSpeaker ? configuration : { ...configuration, ...known }
+        return (on) => on.configuration?.(all)
       },
       this.#options.time,
     )

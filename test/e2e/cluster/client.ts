@@ -10,12 +10,16 @@ import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 
 /** Returns a function that runs `troupe` on the client, and prints its output. */
-export function createTroupeRunner(cluster: DevCluster): (...args: readonly string[]) => Promise<RunResult> {
+export function createTroupeRunner(
+  cluster: DevCluster,
+  server?: string,
+): (...args: readonly string[]) => Promise<RunResult> {
   const { client, directory } = cluster.layout
   // The client reaches the API server as the nodes do.
   const kubeconfig = `${directory}/client.kubeconfig`
-  const readJson = (file: string) => JSON.parse(fs.readFileSync(file, "utf8")) as { clusters: unknown }
+  const readJson = (file: string) => JSON.parse(fs.readFileSync(file, "utf8")) as { clusters: { cluster: object }[] }
   const { clusters } = readJson(`${directory}/node-1/kubeconfig`)
+  for (const one of clusters) if (server !== undefined) one.cluster = { ...one.cluster, server }
   fs.writeFileSync(kubeconfig, JSON.stringify({ ...readJson(cluster.kubeconfig), clusters }))
   return async (...args) => {
     const troupe = buildTroupeCommand(...args, `--kubeconfig=${kubeconfig}`)

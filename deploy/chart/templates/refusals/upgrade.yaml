@@ -24,3 +24,15 @@
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{- /* Kubelets and kubeconfigs may point at the address. */}}
+{{- $running := lookup "apps/v1" "DaemonSet" .Release.Namespace (printf "%s-speaker" (include "troupe.fullName" .)) }}
+{{- range dig "spec" "template" "spec" "containers" list ($running | default dict) }}
+{{- range .args }}
+{{- $address := trimPrefix "--api-server-address=" . }}
+{{- $kept := list $.Values.apiServer.address $.Values.apiServer.giveUp }}
+{{- if and (ne $address .) (not (has $address $kept)) (not (has . ($.Values.speaker.extraArgs | default list))) }}
+{{- fail (printf "apiServer.address: this upgrade would end the API server's address %s, and cut off all who use it. Keep it with --set apiServer.address=%s. If nothing uses it any more, add --set apiServer.giveUp=%s." $address $address $address) }}
+{{- end }}
+{{- end }}
+{{- end }}

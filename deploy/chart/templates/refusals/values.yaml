@@ -37,6 +37,10 @@ and those get the sections that are restored here.
 {{- fail "speaker.connectionDraining.enabled: needs speaker.memberlist.enabled=true. The speakers learn each other's MACs by gossip." }}
 {{- end }}
 
+{{- if and .Values.apiServer.address (not (and .Values.speaker.enabled .Values.speaker.memberlist.enabled)) }}
+{{- fail "apiServer.address: needs speaker.enabled=true and speaker.memberlist.enabled=true. The speakers tell each other by gossip whose API server is ready." }}
+{{- end }}
+
 {{- if and .Values.prometheus.podMonitor.enabled .Values.prometheus.serviceMonitor.enabled }}
 {{- fail "prometheus: podMonitor.enabled and serviceMonitor.enabled cannot both be true. Prometheus would count everything twice." }}
 {{- end }}

@@ -92,7 +92,8 @@ export function parseGateways(state: ApiObject): NodeGateways | undefined {
     asString(findCondition({ status: getObjectAt(state.status) }, type)?.message).split(",", limit)
   const addresses = readList(gatewayConditionType, maxGateways).flatMap((text) => parseIp(text) ?? [])
   const hosts = readList(otherHostsConditionType, maxOtherHosts).flatMap((entry) => {
-    const [, text = "", user = ""] = /^([^=]+)=([\w:-]{1,32}(?: withheld| proxied)?)(?: |$)/.exec(entry) ?? []
+    const [, text = "", user = ""] =
+      /^([^=]+)=([\w:-]{1,32}(?: withheld| proxied| announced)?)(?: |$)/.exec(entry) ?? []
     const address = parseIp(text)
     return address === undefined ? [] : [[address, user] as const]
   })

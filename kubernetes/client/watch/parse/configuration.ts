@@ -24,7 +24,10 @@ export const configurationCollections = (namespace: string) =>
     communities: metallbCollection(namespace, "communities", "Community"),
     bfdProfiles: metallbCollection(namespace, "bfdprofiles", "BFDProfile"),
   }) satisfies Record<
-    Exclude<keyof ConfigResources, "nodes" | "namespaces" | "passwordSecrets" | "gateways" | "apiAddresses">,
+    Exclude<
+      keyof ConfigResources,
+      "nodes" | "namespaces" | "passwordSecrets" | "gateways" | "apiAddresses" | "ownApiAddress"
+    >,
     Collection<ConfigurationKind>
   >
 

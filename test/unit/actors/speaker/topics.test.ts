@@ -11,6 +11,7 @@ import { natInMemory } from "../../../support/nat.ts"
 import { withoutKernel } from "../../../support/speaker/environment.ts"
 import { plain } from "../../../support/speaker/harness.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
+import { ScriptedServer } from "../../../support/own-server.ts"
 
 /** The names in a row of the table are the topic, its publisher and its subscribers. */
 function readDocumentedTopics() {
@@ -29,6 +30,7 @@ test("ARCHITECTURE.md lists the topics of a speaker that uses every feature", as
   const it = cluster(1, {
     nodeWatch: true,
     nat: natInMemory,
+    speakerOf: () => ({ apiAddress: new ScriptedServer().config }),
     keyOf: () => "0123456789abcdef",
     witness: (nowMs) => new MemoryWitness(nowMs).store(),
     environmentOf: (_, environment) => withoutKernel(environment),

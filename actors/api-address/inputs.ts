@@ -1,0 +1,80 @@
+// What the announcer derives for the API server's address from its own state.
+import { hashName, type NodeMeta } from "../../cluster/node-meta.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { findIneligibleReason } from "../../decisions/announcement/fitness.ts"
+import type { Others } from "../../decisions/api-address/offer.ts"
+import { type ApiInputs, compileRoutes, findTarget, selectView } from "../../decisions/api-address/service.ts"
+import { type ApiAddress, apiKey } from "../../decisions/api-address/settings.ts"
+import type { Environment } from "../../supervision/environment.ts"
+import { isLiveMember } from "../announcer/members.ts"
+import type { AnnouncerState } from "../announcer/state.ts"
+import type { ApiAddressStatus, ApiFacts, ApiOffer } from "./messages.ts"
+
+/** While an upgrade changes the address, each speaker counts only those that have its own. */
+const getScope = ({ ip }: ApiAddress): number => hashName(ip)
+
+export const toApiMeta = (address: ApiAddress | undefined, own: ApiOffer | undefined): NodeMeta["apiServer"] =>
+  address && own && own.offer !== "none" ? { scope: getScope(address), isReady: own.offer === "ready" } : undefined
+
+const listOffers = ({ members, config }: AnnouncerState, address: ApiAddress) =>
+  [...members.byName.values()].filter(
+    ({ name, nodeMeta }) => name !== config.nodeName && nodeMeta?.apiServer?.scope === getScope(address),
+  )
+
+/** True if a speaker has started beside an invalid pool. It then serves the API server's address alone, to let that be mended. */
+export const isUnconfigured = ({
+  config,
+  configuration,
+}: {
+  readonly config: Pick<AnnouncerState["config"], "apiAddress">
+  readonly configuration: Pick<AnnouncerState["configuration"], "snapshot" | "omissions">
+}): boolean =>
+  config.apiAddress !== undefined && configuration.snapshot === undefined && configuration.omissions === "all"
+
+export function collectApiInputs(state: AnnouncerState): ApiInputs | undefined {
+  const { apiAddress, nodeName } = state.config
+  const { resources } = state.configuration
+  if (apiAddress === undefined || resources === undefined) return undefined
+  const offers = listOffers(state, apiAddress)
+  return {
+    ip: apiAddress.ip,
+    routes: compileRoutes(apiAddress)(resources),
+    servers: new Set([...offers.map(({ name }) => name), ...(toApiMeta(apiAddress, state.apiOffer) ? [nodeName] : [])]),
+    unconfigured: new Set(offers.flatMap(({ name, nodeMeta }) => (nodeMeta?.isUnconfigured ? name : []))),
+  }
+}
+
+export function collectApiFacts(state: AnnouncerState, address: ApiAddress): ApiFacts {
+  const target = findTarget(address.ip, state.cache.nodes.get(state.config.nodeName))
+  return { kind: "api-facts", target, others: judgeOthers(state, address) }
+}
+
+function judgeOthers(state: AnnouncerState, address: ApiAddress): Others {
+  if (state.view === undefined || state.view.speakers === "unknown") return "unknown"
+  const view = selectView(apiKey, state.view)
+  const routes = state.view.api?.routes
+  const able = listOffers(state, address).filter(
+    (one) =>
+      isLiveMember(one) &&
+      findIneligibleReason(view, one.name) === undefined &&
+      (routes?.some(({ nodes }) => nodes.has(one.name) && !view.nodesWithoutPeer?.has(one.name)) ?? true),
+  )
+  return able.some(({ nodeMeta }) => nodeMeta?.apiServer?.isReady) ? "ready" : able.length > 0 ? "doubtful" : "none"
+}
+
+export function buildApiStatus(
+  { config, cache, apiOffer }: AnnouncerState,
+  host?: Environment["host"],
+): ApiAddressStatus | undefined {
+  if (config.apiAddress === undefined || apiOffer === undefined) return undefined
+  const { ip, advertisement } = config.apiAddress
+  const { kind: _, ...own } = apiOffer
+  return omitUndefined({
+    ...own,
+    ip,
+    advertisement,
+    announced: cache.records.get(apiKey)?.decided[0]?.announcement !== undefined,
+    interface: host?.addresses().find(({ address }) => address === ip)?.device,
+    service: cache.byAddress.get(ip).find((key) => key !== apiKey),
+  })
+}
