@@ -117,7 +117,12 @@ const fakes: Readonly<Record<string, object>> = {
   "io/priority.ts": { disableParallelGc: ignore },
   "kubernetes/certificates/rotation.ts": { rotateCertificates },
   "kubernetes/client/cluster-api.ts": { createClusterApi },
-  "kubernetes/client/connection/load.ts": { loadApiClient: record("client", ok(cluster)) },
+  "kubernetes/client/connection/load.ts": {
+    loadApiClient({ adapt, ...options }: { adapt?: (login: object) => unknown }) {
+      adapt?.({ server: "https://10.96.0.1" })
+      return record("client", ok(cluster))(options)
+    },
+  },
   "kubernetes/client/lease/election.ts": { startLeaderElection: record("lease", ok(election), 1) },
   "kubernetes/client/watch/informer.ts": { startInformer: record("informer", { ...stoppable, listen: ignore }) },
   "kubernetes/client/writers/config-map-store.ts": {

@@ -4,7 +4,7 @@ import { linkPage } from "../../../common/release.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { formatList } from "../../../diagnosis/text.ts"
 
-export const apiGuide = "docs/guides/api-server.md"
+export const apiGuide = linkPage("docs/guides/api-server.md")
 
 type Report = ApiAddressStatus & { readonly node: string }
 
@@ -39,7 +39,7 @@ function* listFaults(report: Report): Iterable<readonly [HealthFinding["result"]
     yield [
       "failed",
       `the API server's certificate does not name ${ip}, so clients refuse it there`,
-      `Add the address to the certificate: ${linkPage(apiGuide)}`,
+      `Add the address to the certificate: ${apiGuide}`,
     ]
   if (problem !== undefined)
     yield [
@@ -51,7 +51,7 @@ function* listFaults(report: Report): Iterable<readonly [HealthFinding["result"]
     yield [
       "warning",
       `the interface ${report.interface} has the API server's address ${ip}, so the node answers even if its server fails`,
-      `Remove the program that has added it, and then the address: ${linkPage(apiGuide)}`,
+      `Remove the program that has added it, and then the address: ${apiGuide}`,
     ]
   if (service !== undefined)
     yield [

@@ -2,7 +2,6 @@
 import type { X509Certificate } from "node:crypto"
 import tls from "node:tls"
 import { asObjectArray, asStringArray } from "../../../common/json.ts"
-import { linkPage } from "../../../common/release.ts"
 import { drainTaint } from "../../../decisions/announcement/fitness.ts"
 import { defaultApiPort } from "../../../decisions/api-address/settings.ts"
 import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
@@ -96,7 +95,7 @@ export function* checkApiAddress(input: ApiCheckInput): Iterable<MigrationFindin
         `Its certificate was not checked, because this machine does not reach ${server.ip}.`,
       )
     else if (server.reply.checkIP(ip) === undefined)
-      yield toFinding("first", subject, `Its certificate does not name ${ip}. Add the address: ${linkPage(apiGuide)}`)
+      yield toFinding("first", subject, `Its certificate does not name ${ip}. Add the address: ${apiGuide}`)
 
     const taint = node?.taints?.find(({ key, effect }) => effect !== "PreferNoSchedule" && !isTolerated(key))
     if (node === undefined) yield toFinding("first", subject, "It runs on no Node, so no speaker can announce it.")
@@ -142,6 +141,6 @@ function* checkOtherHost({ reply, servers }: ApiCheckInput, subject: string): It
   if (reply === "silent") {
     if (certificates.length === 0) yield toFinding("unknown", subject, "Whether another host has it was not checked.")
   } else if (reply !== "other" && certificates.some(({ fingerprint256 }) => fingerprint256 === reply.fingerprint256))
-    yield toFinding("different", subject, `It already leads to an API server. To take it over: ${linkPage(apiGuide)}`)
+    yield toFinding("different", subject, `It already leads to an API server. To take it over: ${apiGuide}`)
   else yield toFinding("first", subject, "Another host answers there. Choose an unused one.")
 }

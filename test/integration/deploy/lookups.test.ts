@@ -111,6 +111,12 @@ test("the chart refuses to replace a real image of Troupe by the placeholder, bu
   )
   t.true((await notes(server, { speaker: { image: { repository: "registry.example/troupe" } } })).ok)
   t.true((await notes(await withSpeaker([]), placeholder)).ok)
+
+  const withAddress = await withSpeaker(["--api-server-address=192.0.2.100"])
+  for (const apiServer of [{}, { address: "192.0.2.101" }, { giveUp: "192.0.2.101" }])
+    t.regex((await notes(withAddress, { apiServer })).text, /would end the API server's address 192.0.2.100/)
+  for (const apiServer of [{ address: "192.0.2.100" }, { giveUp: "192.0.2.100" }])
+    t.true((await notes(withAddress, { apiServer })).ok)
 })
 
 test("the chart does not replace a parent chart that has pools", async (t) => {

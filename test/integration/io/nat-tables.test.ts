@@ -398,3 +398,26 @@ for (const family of ["ipv4", "ipv6"] as const) {
     t.is(await send({ table: "ping", call: "update", head, entries: { [service]: "all" } }), "ENOENT")
   })
 }
+
+for (const family of ["ipv4", "ipv6"] as const)
+  test(`${family}: the API server's address leads only its ports to this node, and only whom the host admits`, async (t) => {
+    const { first, service, send, ask, sh, reload, countFlows, ...it } = await setUp(t, family)
+    t.is(await send({ table: "apiServer", call: "create", head: first, entries: { [service]: [8080] } }), "ok")
+    await reload()
+    t.is(await ask("TCP", 10_000, 8080), first)
+    t.is(await ask("UDP", briefMs, 8080), "lost")
+    t.is(await ask("TCP", briefMs, 80), "lost")
+    t.is((await sh(`${process.execPath} --eval '${client}' TCP ${service} 8080 10000`)).trim(), first, "from the node")
+    t.regex(
+      await sh(`conntrack --dump --family ${family} --reply-dst ${it.client} 2>/dev/null`),
+      /ASSURED/,
+      "not masqueraded",
+    )
+    await send({ forget: "tcp", target: first })
+    t.is(await countFlows(first), 0)
+
+    await sh(`nft 'table inet host { chain input { type filter hook input priority 0; tcp dport 8080 drop; }; }'`)
+    t.is(await ask("TCP", briefMs, 8080), "lost")
+    await sh(`nft delete table inet host; nft flush set ${it.ip} troupe_api lease`)
+    t.is(await ask("TCP", briefMs, 8080), "lost", "the lease has ended")
+  })

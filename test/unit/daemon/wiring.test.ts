@@ -20,6 +20,8 @@ const [layer2, gossip] = ["/speaker.threads.layer2.config", "/speaker.threads.go
 const draining = "/speaker.threads.draining.config"
 const withGossip = ["--ml-bindaddr=192.0.2.1", "--ml-labels=app=speaker"]
 const withDraining = [...withGossip, "--connection-draining"]
+const apiAddress = "/speaker.apiAddress.address"
+const withApiAddress = [...withGossip, "--host=192.0.2.1", "--api-server-address=192.0.2.100"]
 const withWitness = ["--witness=rediss://redis.example"]
 const withFrr = ["METALLB_BGP_TYPE=frr"]
 const withFrrK8s = ["METALLB_BGP_TYPE=frr-k8s"]
@@ -60,6 +62,7 @@ const shared: readonly Row[] = [
 const controller: readonly Row[] = [
   ...shared,
   ...listTlsRows("metrics-port.settings", "webhook-port.tls.settings"),
+  ["--api-server-address=192.0.2.100", { "api.ownApiAddress": "192.0.2.100" }],
   [
     "--namespace=lb",
     all(
@@ -186,6 +189,13 @@ const speaker: readonly Row[] = [
   ["--connection-draining", { [`${draining}.tableName`]: "troupe" }, withGossip],
   ["--connection-draining=auto", { [`${draining}.isAuto`]: true }, withGossip],
   ["--avoid-dead-nodes=false", { "/speaker.nat.avoidance": "off" }],
+  ["--api-server-address=192.0.2.101", { [`${apiAddress}.ip`]: "192.0.2.101" }, withApiAddress],
+  [
+    "--api-server-ports=8443,9345",
+    { [`${apiAddress}.ports.0`]: 8443, [`${apiAddress}.ports.1`]: 9345 },
+    withApiAddress,
+  ],
+  ["--api-server-advertisement=api", { [`${apiAddress}.advertisement`]: "api" }, withApiAddress],
   ["--answer-ping=false", { "/speaker.nat.ping": "off" }],
   ["--layer2-conflicts=cease", { "/speaker.livenessConfig.conflictPolicy": "cease" }],
   ["--gratuitous-arp-interval=30", { [`${layer2}.repeatSeconds`]: 30 }],

@@ -20,7 +20,7 @@ for (const section of Object.keys(current) as (keyof NameList)[])
 
 /** The names of the experimental features and of the witness stay alpha, even if a guide or an alert uses them. */
 const experimental =
-  /address_source|addressSources|troupe_kernel_|routeImport|\/import-|election[-_]polic|\/hostname|witness/
+  /address_source|addressSources|apiServer\.|troupe_kernel_|routeImport|\/import-|election[-_]polic|\/hostname|witness/
 
 /** Lists the names that `isOwed` selects, and that the list lacks. */
 const listMissing = (section: keyof NameList, isOwed: (name: string) => boolean) =>

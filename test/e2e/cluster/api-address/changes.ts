@@ -52,14 +52,14 @@ export async function takeOver(cluster: DevCluster): Promise<void> {
 
   await installTroupe(cluster)
   await withoutFailure(cluster, `taking the address over${kubeVip ? " from kube-vip" : ""}`, async () => {
-    await upgrade(cluster, `--set=apiServer.address=${ips.own}`)
+    await upgrade(cluster, "--wait", `--set=apiServer.address=${ips.own}`)
     await waitForSpeakers(cluster)
     await waitForCalm(cluster)
     assert.match(await troupe(2, "status"), /node-1: the interface eth0 has the API server's address/)
     const pids = servers.flatMap((node) => cluster.processes.pid(`${node}-kube-vip`) ?? [])
     for (const node of servers.toReversed()) await cluster.processes.kill(`${node}-kube-vip`, "SIGTERM")
     assert.equal(pids.length, kubeVip ? servers.length : 0)
-    await onNode(cluster, "node-1", `ip address flush dev eth0 to ${ips.own}`)
+    await onNode(cluster, "node-1", `ip address del ${ips.own}/32 dev eth0 || ${kubeVip !== undefined}`)
     await sleep(20_000)
   })
   assert.equal(await readHolder(cluster), await waitForCalm(cluster))

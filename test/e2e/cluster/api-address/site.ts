@@ -120,4 +120,6 @@ export async function setCondition(cluster: DevCluster, node: string, condition:
 }
 
 export const upgrade = (cluster: DevCluster, ...options: readonly string[]): Promise<string> =>
-  cluster.helm(["upgrade", "metallb", "deploy/chart", inSystem, "--reset-then-reuse-values", ...options])
+  cluster.helm(["upgrade", "metallb", "deploy/chart", inSystem, "--reset-then-reuse-values", ...options], {
+    timeoutMs: 300_000,
+  })

@@ -12,7 +12,7 @@ import { sendSyn } from "../../../../io/syn-probe.ts"
 
 export type Command =
   | {
-      readonly table: "avoidance" | "ping" | "loop"
+      readonly table: "avoidance" | "ping" | "loop" | "apiServer"
       readonly call: keyof TableApi<unknown, unknown>
       readonly head?: unknown
       /** Null deletes an entry. */

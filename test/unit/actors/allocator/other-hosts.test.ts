@@ -120,6 +120,16 @@ test("the API server's address is avoided, is given on request with a warning, a
   t.deepEqual(api.otherHosts.get("controller"), new Map([[ip("10.0.0.1"), "api-server"]]))
 })
 
+test("the address that the speakers give the API server goes to no Service, even on request", async (t) => {
+  const { create, api, advance } = await start(t, { own: ["10.0.0.1-10.0.0.2"] })
+  api.configure({ ownApiAddress: ip("10.0.0.1") })
+  await advance()
+  t.is(await create("greedy", { loadBalancerIP: "10.0.0.1", ports: [{ protocol: "TCP", port: 6443 }] }), "")
+  t.is(await create("a"), "10.0.0.2")
+  t.is(await create("b"), "")
+  t.deepEqual(api.otherHosts.get("controller"), new Map([[ip("10.0.0.1"), "api-server announced"]]))
+})
+
 test("the Service through which the API server is reached gets no warning", async (t) => {
   const { create, api, advance, warnings } = await start(t)
   api.configure({ apiAddresses: [ip("10.0.0.1")] })

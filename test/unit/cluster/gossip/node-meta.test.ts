@@ -35,6 +35,8 @@ const examples: readonly (readonly [string, NodeMeta])[] = [
   ],
   ["last resort", { version: 1, macs: [mac], lastResort: "warming-up", missingInterfaces: [1, 65_535] }],
   ["addresses", { version: 1, macs: [mac], addresses: ["192.0.2.1", "2001:db8::1"] as Ip[] }],
+  ["an API server", { version: 1, macs: [mac], apiServer: { scope: 65_535, isReady: true } }],
+  ["a doubtful one", { version: 1, macs: [], apiServer: { scope: 1, isReady: false }, isUnconfigured: true }],
   ["restarting", { version: 1, macs: [mac], isRestarting: true }],
   ["drained", { version: 1, macs: [mac], drained: true }],
   ["drained, and it does not listen", { version: 1, macs: [], drained: true, isLivenessOff: true }],
