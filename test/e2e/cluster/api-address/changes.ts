@@ -63,7 +63,7 @@ export async function takeOver(cluster: DevCluster): Promise<void> {
     await sleep(20_000)
   })
   assert.equal(await readHolder(cluster), await waitForCalm(cluster))
-  assert.match(await troupe(0, "status"), /API server's address 192.0.2.100: announced by node-\d, ready on/)
+  assert.match(await troupe(0, "status"), /API server's address 192.0.2.150: announced by node-\d, ready on/)
 }
 
 export async function checkCommands(cluster: DevCluster): Promise<void> {
@@ -87,7 +87,7 @@ export async function checkCommands(cluster: DevCluster): Promise<void> {
   for (const value of ["", ips.kubeVip])
     await assert.rejects(
       upgrade(cluster, `--set=apiServer.address=${value}`),
-      /would end the API server's address 192.0.2.100/,
+      /would end the API server's address 192.0.2.150/,
     )
 }
 
@@ -213,7 +213,7 @@ export async function checkBgp(cluster: DevCluster): Promise<void> {
 
 /** One node, IPv6, a further port, and the first pool from the same installation, which contains the address. */
 export async function checkOneNode(cluster: DevCluster): Promise<void> {
-  const [first, second] = [ips.ipv6, "2001:db8:1::101"]
+  const [first, second] = [ips.ipv6, "2001:db8:1::151"]
   await installTroupe(
     cluster,
     `--set=apiServer.address=${first},apiServer.ports={6443,9120},initialAddresses={${first}-${second}}`,

@@ -9,7 +9,7 @@ import { type HttpPollResult, startPollingClient } from "../../../dev-cluster/po
 import { routeApiTraffic, runShellOnHost } from "../../../dev-cluster/stacked.ts"
 import type { SpeakerStatus } from "../../../../actors/announcer/messages.ts"
 
-export const ips = { own: "192.0.2.100", kubeVip: "192.0.2.101", routed: "198.51.100.100", ipv6: "2001:db8:1::100" }
+export const ips = { own: "192.0.2.150", kubeVip: "192.0.2.151", routed: "198.51.100.100", ipv6: "2001:db8:1::150" }
 export const servers = ["node-1", "node-2", "node-3"]
 export const worker = "node-4"
 export const inSystem = `--namespace=${systemNamespace}`
