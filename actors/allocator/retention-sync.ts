@@ -33,6 +33,8 @@ interface ClusterState {
   /** True if a controller has assigned an address before, and so should have left records. */
   readonly hasAssigned: boolean
   readonly findService: (key: ServiceKey) => ParsedService | undefined
+  /** Called for a Service that has gone while no controller watched it. */
+  readonly onMissing: (key: ServiceKey, ips: readonly string[], nowMs: number) => void
 }
 
 /**
@@ -156,7 +158,8 @@ export class RetentionStore {
     table.merge(new Map(base), claims, nowMs, this.#hasRead || !this.#describesCluster(records))
     const history = parseAddressHistory(data?.["history"] ?? "")
     table.history.merge(history.tenures)
-    table.history.endMissing((key) => this.#cluster.findService(key) !== undefined, nowMs)
+    const missing = table.history.endMissing((key) => this.#cluster.findService(key) !== undefined, nowMs)
+    for (const [key, ips] of missing) this.#cluster.onMissing(key, ips, nowMs)
     this.#unknown = unknown
     this.#unknownHistory = history.unknown
     this.#hasRead = true

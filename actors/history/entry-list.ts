@@ -8,7 +8,7 @@ import { RecordedState } from "./recorded-state.ts"
 /** Returns the size limit of a history of up to `maxEntries` entries. The budget is 400 characters per entry. */
 export const computeBudgetChars = (maxEntries: number): number => maxEntries * 400
 
-/** A Service that is deleted while its controller is down leaves an active entry that nothing ends. */
+/** A Service that is deleted while another controller leads leaves an active entry that nothing ends. */
 export const maxActive = 30_000
 
 /** Stores a daemon's event history in memory as JSON lines. When the buffer is full, the oldest lines are dropped. */

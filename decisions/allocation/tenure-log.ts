@@ -32,9 +32,11 @@ export class TenureLog {
     if (this.#ended.length > 2 * maxEnded) this.prune(nowMs)
   }
 
-  /** Ends the tenures of Services that are gone, although nobody saw them go. */
-  endMissing(exists: (service: ServiceKey) => boolean, nowMs: number): void {
-    for (const service of this.#open.keys()) if (!exists(service)) this.update(service, [], [], nowMs)
+  /** Ends the tenures of Services that are gone, although nobody saw them go. Returns their addresses. */
+  endMissing(exists: (service: ServiceKey) => boolean, nowMs: number): ReadonlyMap<ServiceKey, readonly Ip[]> {
+    const missing = [...this.#open].filter(([service]) => !exists(service))
+    for (const [service] of missing) this.update(service, [], [], nowMs)
+    return new Map(missing.map(([service, open]) => [service, open.map(({ address }) => address)]))
   }
 
   /** Adds stored tenures. What this log has seen itself stays. */

@@ -1,4 +1,5 @@
 import ava from "ava"
+import { reconstructState } from "../../../../actors/history/historical-state.ts"
 import { claimMs, graceMs } from "../../../../decisions/allocation/claim.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
@@ -227,4 +228,15 @@ test("a restore into a full pool shifts no address if all Services are created b
   pools(small)
   await advance(6_000)
   t.deepEqual(names.map(addressOf), ["", "10.0.0.1", "10.0.0.2", "10.0.0.3"])
+})
+
+test("the history has the end of a Service that was deleted while no controller ran", async (t) => {
+  const { api, create, advance, restart, history } = await start(t, small)
+  const ip = await create("web")
+  await create("other")
+  await advance(5_000)
+  await restart(() => api.deleteService("ns/web"))
+  await create("heir", { loadBalancerIP: ip })
+  const entries = history.recorded().map((entry) => ({ ...entry, by: "it", component: "controller" }) as const)
+  t.deepEqual([...(reconstructState(entries, Infinity).addresses.get(ip)?.services ?? [])], ["ns/heir"])
 })
