@@ -44,6 +44,8 @@ export class ActivityPublisher {
   constructor(context: ActorContext<ActivityDue>, topic: ActivityTopic) {
     this.#context = context
     this.#topic = topic
+    // A durable topic still has the activity from before a crash.
+    for (const change of context.read(topic)?.changes ?? []) this.#now.apply(change)
     context.publish(topic, this.#readAll(), () => this.#readAll())
   }
 

@@ -1,5 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import { type ActivityUpdate, prefixesTopic } from "../../../../actors/history/activity.ts"
+import { historyActor, historyRef } from "../../../../actors/history/history.ts"
 import type { SpeakerConfig } from "../../../../actors/speaker.ts"
 import type { PasswordReader } from "../../../../actors/peers/sessions.ts"
 import type { BGPPeerSpec } from "../../../../config/objects.ts"
@@ -7,6 +8,7 @@ import { SecretText } from "../../../../config/secret-text.ts"
 import { toFrrConfigurationSpec } from "../../../../protocols/frr/object.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { peerNamed } from "../../../support/configuration.ts"
+import { disk } from "../../../support/history/disk.ts"
 import { put } from "../../../support/speaker/harness.ts"
 import { speakerWithFrr } from "./speaker.ts"
 
@@ -173,4 +175,27 @@ test("the history learns which prefixes FRR announces on a session that is up", 
     { group: "router", added: ["192.0.2.1/32"], removed: [] },
     { group: "router", added: [], removed: ["192.0.2.1/32"], reason: "the BGP session has ended" },
   ])
+})
+
+test("a crash of the backend leaves no trace in the history, because FRR keeps its sessions and routes", async (t) => {
+  const it = await speakerWithFrr({ mode: "frr", secrets: "speaker" }, historyRef)
+  t.teardown(() => it.system.stop())
+  const { files, recorded } = disk()
+  it.system.spawn({ id: "history", actor: historyActor, config: { maxEntries: 100, files } })
+  const list = () => recorded().flatMap(({ type }) => (/^(?:session|prefixes)-/.test(type) ? type : []))
+  const sessions = new Map([["10.0.0.254", { state: "established" }]] as const)
+  await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
+  it.frrHost.report({ sessions, announced: new Set(["192.0.2.1/32"]) })
+  await it.pass(1_000)
+  const before = list()
+  t.true(before.includes("prefixes-sent") && before.includes("session-up"))
+
+  await it.kill("/speaker/bgp")
+  await it.pass(5_000)
+  t.deepEqual(list(), before)
+
+  await it.kill("/speaker/bgp")
+  it.frrHost.report({ sessions })
+  await it.pass(5_000)
+  t.deepEqual(list(), [...before, "prefixes-withdrawn"], "a change during the crash is recorded")
 })

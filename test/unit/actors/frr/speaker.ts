@@ -6,7 +6,7 @@ import { speaker } from "../../../support/speaker/harness.ts"
 import { memoryHost } from "./memory-host.ts"
 
 /** Starts a speaker on virtual time with an in-memory FRR backend. */
-export async function speakerWithFrr(frr: NonNullable<SpeakerConfig["frr"]>) {
+export async function speakerWithFrr(frr: NonNullable<SpeakerConfig["frr"]>, history?: SpeakerConfig["history"]) {
   const frrHost = memoryHost()
   const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
   const nothing = { kind: "nothing", start: () => undefined, receive: () => undefined }
@@ -14,5 +14,5 @@ export async function speakerWithFrr(frr: NonNullable<SpeakerConfig["frr"]>) {
     layer2: { kind: "inline", actor: nothing, config: undefined },
     bgp: { kind: "inline", actor, config: { host: frrHost.host, isRecorded: true } },
   } as const
-  return { ...(await speaker({ gossip: "off", threads, frr })), frrHost }
+  return { ...(await speaker({ gossip: "off", threads, frr, ...(history && { history }) })), frrHost }
 }
