@@ -13,7 +13,7 @@ import {
 import { buildShortlist } from "../../../decisions/announcement/shortlist.ts"
 import { SecondaryIndex } from "../../../common/collections.ts"
 import { parseCurrentAddresses } from "../../../decisions/allocation/request.ts"
-import type { Ip } from "../../../protocols/ip.ts"
+import type { Ip, IpFamily } from "../../../protocols/ip.ts"
 import { compileConfiguration, compileUsable, type Omissions } from "../../../config/compile.ts"
 import type { ConfigResources, ServiceEndpoints, ParsedNode, ParsedService } from "../../../config/objects.ts"
 import type { ValidationError } from "../../../config/validation-error.ts"
@@ -25,7 +25,7 @@ import { createPartialCompiler, narrowSnapshots } from "./node-snapshots.ts"
 import { getRoster, type RosterEntry, type SpeakerContext } from "./roster.ts"
 import { listCandidates } from "../../../diagnosis/steps/unannounced/reasons.ts"
 import { dependsOnHost } from "../../../config/peer-sources.ts"
-import { resolvePeers } from "../../../config/resolve-peers.ts"
+import { canCarry, resolvePeers } from "../../../config/resolve-peers.ts"
 import { deduplicate, formatList } from "../../../diagnosis/text.ts"
 
 /** The configuration that each node's speaker should be running, compiled from the resources. Used to predict announcements. */
@@ -168,6 +168,25 @@ function compileValidSubset(configuration: ConfigResources, namespace: string) {
 
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
 export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
+
+/** Returns a function that leaves out the routes which a session cannot carry, because they are of the other family. */
+export function createRouteFilter({ snapshots }: ActiveConfiguration) {
+  const cache = new Map<string, ReadonlySet<string>>()
+  const listUnable = (node: string, family: IpFamily) =>
+    cache.getOrInsertComputed(`${node} ${family}`, () => {
+      const peers = resolvePeers(snapshots.get(node)?.peers ?? [], undefined)
+      return new Set(peers.flatMap((peer) => (canCarry(peer, family) ? [] : peer.name)))
+    })
+  return (announcers: ServiceAnnouncers = noAnnouncements): ServiceAnnouncers => ({
+    ...announcers,
+    bgp: announcers.bgp.flatMap((route) => {
+      const unable = listUnable(route.node, route.prefix.includes(":") ? "ipv6" : "ipv4")
+      if (unable.size === 0) return route
+      const peers = route.peers.filter((name) => !unable.has(name))
+      return peers.length > 0 ? { ...route, peers } : []
+    }),
+  })
+}
 
 /**
  * All speakers elect the same layer 2 node, so usually only the `leader` needs the election in its verdict. With `shortlist`,

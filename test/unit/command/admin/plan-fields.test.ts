@@ -199,7 +199,10 @@ function listResources(kind: string, field: string): readonly JsonObject[] {
     labeled(pool("lan", addresses)),
     resource("L2Advertisement", "lan", { ipAddressPoolSelectors: kind === "AddressSource" ? [tierA] : [] }),
     resource("BGPAdvertisement", "lan", { communities }),
-    peer("lan", kind === "BFDProfile" ? { bfdProfile: "lan" } : {}),
+    peer(
+      "lan",
+      kind === "BFDProfile" ? { bfdProfile: "lan" } : field.endsWith("V6") ? { dualStackAddressFamily: true } : {},
+    ),
     resource("BFDProfile", "lan"),
     resource("Community", "lan"),
     ...(kind === "AddressSource" ? [source] : []),

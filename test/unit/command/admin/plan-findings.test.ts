@@ -143,3 +143,22 @@ test("a file of comments is skipped beside other manifests, and an empty one nev
   t.like(parseManifests([comments]).unchecked, [{ file: "later.yaml" }])
   t.like(parseManifests([empty, pools]).unchecked, [{ file: "built.yaml" }])
 })
+
+test("a peer is promised only the routes of the families that its session carries", (t) => {
+  const spec = { ...selecting, ipFamilies: ["IPv4", "IPv6"], clusterIPs: ["10.96.0.7", "fd00::7"] }
+  const dual = {
+    ...service("web", { pool: "lan", spec: { ...spec, ipFamilyPolicy: "RequireDualStack" } }),
+    status: { loadBalancer: { ingress: [{ ip: "10.0.0.1" }, { ip: "2001:db8::1" }] } },
+  }
+  const present = [pool("lan", ["10.0.0.0/24", "2001:db8::/120"]), resource("BGPAdvertisement", "bgp", {}), dual]
+  const listStarts = (...args: Parameters<typeof plan>) =>
+    plan(...args).services.flatMap(({ announcements }) => announcements.bgp.starts.map(({ prefix }) => prefix))
+  t.deepEqual(listStarts(present, peer("tor")), ["10.0.0.1/32"])
+  t.deepEqual(listStarts([...present, peer("tor")], peer("tor", { dualStackAddressFamily: true })), ["2001:db8::1/128"])
+})
+
+test("a second BGPPeer for a router is named when it is added, and not again", (t) => {
+  const named = /BGPPeers tor and twin both connect to 192\.0\.2\.1/
+  t.regex(plan([lan, peer("tor")], peer("twin")).notes.join(), named)
+  t.notRegex(plan([lan, peer("tor"), peer("twin")], layer2()).notes.join(), named)
+})
