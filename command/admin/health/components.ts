@@ -234,10 +234,14 @@ export function findSilentNodes(
   }
 
   const freshReports = reports.flatMap((report) => parseSilentNodeReport(report) ?? []).filter(isFresh)
-  const silent = new Set(
-    freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
-  )
-  // Ignore reports from speakers that are cut off themselves.
-  const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
-  return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
+  const listNamed = (some: readonly ParsedSilentNodeReport[]) =>
+    new Set(some.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
+  const [silent, named] = [
+    listNamed(freshReports.filter(({ answered }) => answered.length > 0)),
+    listNamed(freshReports),
+  ]
+  // Ignore reports from speakers that are cut off themselves. One of two hears nobody either way, so only the other's report tells.
+  const isConnected = ({ nodeName, answered }: ParsedSilentNodeReport) =>
+    answered.length > 0 ? !silent.has(nodeName) : writers.size <= 2 && !named.has(nodeName)
+  return listNamed(freshReports.filter(isConnected))
 }

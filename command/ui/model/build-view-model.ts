@@ -109,6 +109,13 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   )
 
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
+  const blocked = new Set(
+    listKind("BGPSessionState")
+      .map(parseSessionState)
+      .flatMap(({ node, peer, blockedFamilies = [] }) =>
+        blockedFamilies.map(({ family }) => `${node} ${peer} ${family}`),
+      ),
+  )
   const unwritten = [...listUnwrittenKinds(metallb), ...(options.withoutCrd ?? [])]
   const hasStatuses = ["ServiceL2Status", "ServiceBGPStatus"].every(
     (kind) => !isMissing(kind) && !unwritten.includes(kind),
@@ -118,6 +125,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     [...partial],
     [...silent],
     [...down],
+    [...blocked],
     [...readErrors.keys()],
     hasStatuses,
     options.records?.version,
@@ -133,6 +141,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     silent,
     mayRun,
     down,
+    blocked,
     hasStatuses,
     cacheKey,
   }
@@ -382,6 +391,8 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
+  /** The families that a session does not carry, as `NODE PEER FAMILY`. */
+  readonly blocked: ReadonlySet<string>
   /** A string that changes with the records, and the health of speakers and BGP sessions. It invalidates the cached Service data. */
   readonly cacheKey: string
 }
@@ -428,7 +439,7 @@ function buildServiceModel(
   context: ServiceContext,
 ): ServiceModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
-  const { answering, records, down } = context
+  const { answering, records, down, blocked } = context
   const { bgp } = reported
   const isUncovered = (node: string) => records?.covers(node) !== true
 
@@ -446,7 +457,10 @@ function buildServiceModel(
       .map(({ node, peer: router }) => getSessionKey({ node, router })),
   )
   const isUp = (node: string, router: string) => !down.has(getSessionKey({ node, router }))
-  const hasSent = (node: string, router: string) => isUncovered(node) || sent.has(getSessionKey({ node, router }))
+  const hasSent = (node: string, router: string) =>
+    records?.covers(node)
+      ? sent.has(getSessionKey({ node, router }))
+      : addresses.some((ip) => !blocked.has(`${node} ${router} ${ip.includes(":") ? "ipv6" : "ipv4"}`))
   const connected = bgp
     .map(({ node, peers }) => ({ node, peers: peers.filter((router) => isUp(node, router) && hasSent(node, router)) }))
     .filter(({ peers }) => peers.length > 0)

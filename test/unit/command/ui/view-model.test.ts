@@ -124,11 +124,16 @@ test("an IPv6 address is not on a router that gets only IPv4", (t) => {
     by("node-2", { type: "prefixes-sent", peer: "both", prefixes: ["192.0.2.200/32", "2001:db8::1/128"] }),
     by("node-2", { type: "prefixes-sent", peer: "old", prefixes: ["192.0.2.200/32"] }),
   )
-  const { parts } = seen([dual, status("ServiceBGPStatus", { node: "node-2", peers: ["both", "old"] })], records) ?? {}
-  t.deepEqual(
-    parts?.map(({ addresses, routers }) => `${addresses.join()} ${routers?.join() ?? ""}`),
-    ["192.0.2.200 both,old", "2001:db8::1 both"],
-  )
+  const blockedFamilies = [{ family: "ipv6", reason: "disabled" }]
+  const old = { ...session(""), status: { node: "node-2", peerName: "old", bgpStatus: "Established", blockedFamilies } }
+  const list = (...more: readonly JsonObject[]) =>
+    seen([dual, status("ServiceBGPStatus", { node: "node-2", peers: ["both", "old"] }), ...more], records)?.parts?.map(
+      ({ addresses, routers }) => `${addresses.join()} ${routers?.join() ?? ""}`,
+    )
+  const expected = ["192.0.2.200 both,old", "2001:db8::1 both"]
+  t.deepEqual(list(), expected)
+  records.setRead("node-2", false)
+  t.deepEqual(list(old), expected, "without the records, the session's state tells")
 })
 
 test("nodes with addresses in one subnet share a segment, regardless of their other interfaces", (t) => {
@@ -193,6 +198,11 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
   const ahead = report("node-2", ["node-1"], ["node-3"], "1970-01-01T00:05:00.000000Z")
   t.deepEqual(speakers(ahead), ["silent", "ready", "ready"], "the writer's clock is ahead")
   t.deepEqual(speakers(ahead, speaker("node-2", false)), ["ready", "not-ready", "ready"], "the writer is gone")
+
+  const ofTwo = (...reports: readonly JsonObject[]) => speakers(...reports, speaker("node-3", false)).slice(0, 2)
+  const alone = report("node-2", ["node-1"], [])
+  t.deepEqual(ofTwo(alone), ["silent", "ready"], "the last of two hears nobody")
+  t.deepEqual(ofTwo(alone, report("node-1", ["node-2"], [])), ["ready", "ready"], "each misses the other")
 })
 
 const tell = (...entries: readonly SourcedHistoryEntry[]) => toTimelineEvents(entries).map(({ text }) => text)
