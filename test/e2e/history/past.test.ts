@@ -1,16 +1,24 @@
 // The long trials of the dashboard, with every fault in a random order.
-import { createDice, type FaultName, judgeDashboard, quickFaults } from "../../support/history/judge.ts"
+import { cutLink, endSessions } from "../../support/history/judge.ts"
+import {
+  createDice,
+  cutGossip,
+  cutPower,
+  type LabFault,
+  quickFaults,
+  runTrial,
+} from "../../support/history/lab-trial.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { isNightly } from "../../support/requires.ts"
 import { seed } from "../../support/seed.ts"
 
 const test = labTest("bird", "birdc", "arping")
 
-const series: readonly (readonly FaultName[])[] = [
-  ...[...quickFaults, "gossip is cut" as const, "a link is cut" as const].map((name) => [name]),
+const series: readonly (readonly LabFault[])[] = [
+  ...[...quickFaults, cutGossip, cutLink].map((fault) => [fault]),
   // A node that dies is unknown since its last record, which can be a minute old: more than a tenth of a trial. A session's
   // return leaves a record on each node.
-  ["a router ends its sessions", "a node loses power"],
+  [endSessions, cutPower],
 ]
 
 for (let i = 0; i < (isNightly ? 6 : 1); i++) {
@@ -18,6 +26,6 @@ for (let i = 0; i < (isNightly ? 6 : 1); i++) {
   test(`with ${nodes} nodes and seed ${seed + i}, the dashboard shows what the client and the routers saw`, async (t) => {
     t.timeout(900_000)
     const dice = createDice(seed + i)
-    await judgeDashboard(t, { nodes, faults: dice.shuffle(series).flat(), dice })
+    await runTrial(t, { nodes, faults: dice.shuffle(series).flat(), dice })
   })
 }

@@ -1,4 +1,4 @@
-// The dashboard on a real cluster, for what a lab lacks: roles, port forwarding that breaks, and an API server that hangs.
+// The dashboard on a real cluster, for what a lab lacks: roles, port forwarding that breaks, an API server that hangs, and an upgrade.
 import assert from "node:assert/strict"
 import fs from "node:fs"
 import type { Page } from "playwright-core"
@@ -6,6 +6,7 @@ import { runDashboard } from "../../../command/ui/web/run.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { open, startBrowser } from "../../support/browser/chromium.ts"
+import * as judge from "../../support/history/judge.ts"
 import { startCluster } from "../../dev-cluster/cluster.ts"
 import { runShellOnHost } from "../../dev-cluster/stacked.ts"
 import { addClusterService, buildDemoDeployment, configureCluster, installTroupe } from "../../dev-cluster/troupe.ts"
@@ -120,6 +121,38 @@ async function checkPast(): Promise<void> {
   await page.close()
 }
 
+/** The client and the routers judge a past that is read through port forwarding, and of which an upgrade has replaced the writers. */
+async function judgePast(): Promise<void> {
+  const directory = "/var/lib/troupe-history"
+  const upgrade = (revision: string) =>
+    installTroupe(
+      cluster,
+      `--set=speaker.historyDirectory=${directory}`,
+      ...["speaker", "controller"].map((daemon) => `--set=${daemon}.podAnnotations.revision=${revision}`),
+    )
+  for (const { name } of cluster.layout.nodes) await cluster.inNode(name, "install", ["-d", "-o", "60946", directory])
+  await cluster.kubectl(["delete", "service", "web"])
+  await upgrade("first")
+
+  const stage: judge.Stage = {
+    ...cluster,
+    place: { kubeconfig: cluster.kubeconfig },
+    apply: (object) => cluster.apply([object]),
+    remove: ({ kind, metadata }) => cluster.kubectl(["delete", kind, metadata.name]),
+    log: console.log,
+  }
+  await judge.setStage(stage)
+  const { shown, truth, isKnown } = await judge.judgeDashboard(stage, [
+    judge.endSessions(stage),
+    judge.reuseAddress(stage),
+    judge.cutLink(stage, "node-2"),
+    { title: "an upgrade", fail: () => upgrade("second") },
+    judge.deleteSharer(stage),
+  ])
+  assert.deepEqual(shown, truth)
+  assert.ok(isKnown)
+}
+
 const roleOptions = Object.entries({ viewers: ["viewer"], debuggers: ["debugger", "latecomer"] }).map(
   ([role, names]) =>
     `--set-json=rbac.${role}=${JSON.stringify(names.map((name) => ({ kind: "ServiceAccount", name, namespace: "default" })))}`,
@@ -169,6 +202,9 @@ try {
   )
   console.log(`that took ${Math.round(performance.now() - frozenMs)} ms`)
   await expect("the thawed API server", page, ".headline", isGreen)
+  await page.close()
+
+  await judgePast()
   console.log("passed")
 } finally {
   stopped.abort()

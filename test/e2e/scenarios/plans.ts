@@ -20,7 +20,7 @@ const requests = [
   { loadBalancerIPs: "192.0.2.9" },
   { "address-pool": "p7" },
 ]
-const stories = isNightly ? 8 : 1
+const stories = isNightly ? 8 : 2
 
 /** Returns the changes of one story. Pools and Services have separate watches, so a change with both would have two outcomes. */
 function drawChanges(story: number, prefix: string): readonly (readonly JsonObject[])[] {
