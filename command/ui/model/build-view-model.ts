@@ -97,7 +97,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
 
   const nodes = isMissing("Node")
     ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: getSpeakerState(name) }))
-    : buildNodeModels(parsedObjects, getSpeakerState, options.subnets)
+    : buildNodeModels(parsedObjects, getSpeakerState, options)
 
   const reported = listKind("BGPSessionState").map((object) => buildSessionModel(object, mayRun))
   const desired = listDesiredSpeakerNodes(options.health?.workloads ?? [], [...parsedObjects.nodes.values()])
@@ -318,9 +318,15 @@ function getReadinessByNode(pods: readonly Pod[]): ReadonlyMap<string, boolean> 
 function buildNodeModels(
   { nodes, ignoresExcludeLabel }: ParsedCluster,
   getSpeakerState: (node: string) => NodeModel["speaker"],
-  subnets: ViewModelOptions["subnets"],
+  { subnets, health }: ViewModelOptions,
 ): readonly NodeModel[] {
-  const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: ignoresExcludeLabel }
+  // A drain through the debug socket leaves no taint.
+  const drained = new Set(
+    health?.polled?.statuses.flatMap(({ node, ineligibleReason }) =>
+      ineligibleReason === "drain-command" ? node : [],
+    ),
+  )
+  const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: ignoresExcludeLabel, drained }
   return [...nodes.values()]
     .map(({ name, internalIPs }): NodeModel => {
       const ineligibleReason = findIneligibleReason(view, name)

@@ -338,3 +338,17 @@ test("without records, an address stays on its node between two statuses, and no
   await ended.promise
   t.deepEqual(listNodes(), [])
 })
+
+test("a node that was drained through its speaker says so, although no object does", (t) => {
+  const statuses = [{ node: "node-1", ineligibleReason: "drain-command" } as SpeakerStatus]
+  const { nodes } = buildViewModel(createObjectSet([node("node-1"), node("node-2")], installNamespace), {
+    ...rules,
+    answering: new Map(),
+    isListing: true,
+    health: { polled: { statuses, silent: new Map() } },
+  })
+  t.deepEqual(
+    nodes.map(({ problem }) => problem),
+    ["the node was drained with `troupe drain`", undefined],
+  )
+})
