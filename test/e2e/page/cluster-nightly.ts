@@ -161,7 +161,8 @@ const isGreen = /No problems found/
 
 try {
   await Promise.all([installTroupe(cluster, ...roleOptions), cluster.apply([buildDemoDeployment(2)])])
-  await configureCluster(cluster)
+  // The judge needs it off, and it cannot be changed later.
+  await configureCluster(cluster, { gracefulRestart: false })
   await addClusterService(cluster, "web")
 
   const viewer = await openAs("viewer")
