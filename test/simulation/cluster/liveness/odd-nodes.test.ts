@@ -62,7 +62,7 @@ for (const address of [web, web6]) {
     t.deepEqual(checkStatuses(await listStatuses(it)), [])
   })
 
-  test(`${address} leaves a node without kube-proxy once a Pod is replaced, and stays away after a restart`, async (t) => {
+  test(`${address} leaves a node without kube-proxy once a Pod is replaced, despite crashes of the announcer`, async (t) => {
     const running = new Set(hosts)
     const it: Cluster = cluster(1, {
       ...base,
