@@ -67,11 +67,12 @@ export function buildApiStatus(
   host?: Environment["host"],
 ): ApiAddressStatus | undefined {
   if (config.apiAddress === undefined || apiOffer === undefined) return undefined
-  const { ip, advertisement } = config.apiAddress
+  const { ip, ports, advertisement } = config.apiAddress
   const { kind: _, ...own } = apiOffer
   return omitUndefined({
     ...own,
     ip,
+    ports,
     advertisement,
     announced: cache.records.get(apiKey)?.decided[0]?.announcement !== undefined,
     interface: host?.addresses().find(({ address }) => address === ip)?.device,

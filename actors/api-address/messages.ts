@@ -28,6 +28,7 @@ export interface ApiOffer {
 /** What a speaker tells `troupe status` about the API server's address. */
 export interface ApiAddressStatus extends Omit<ApiOffer, "kind"> {
   readonly ip: string
+  readonly ports: readonly number[]
   readonly announced: boolean
   /** The name of the BGPAdvertisement. Absent for layer 2. */
   readonly advertisement?: string

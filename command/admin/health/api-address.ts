@@ -3,6 +3,7 @@ import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { linkPage } from "../../../common/release.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { formatList } from "../../../diagnosis/text.ts"
+import { apiKey } from "../../../decisions/api-address/settings.ts"
 
 export const apiGuide = linkPage("docs/guides/api-server.md")
 
@@ -70,7 +71,14 @@ export function checkApiAddress(statuses: readonly SpeakerStatus[], isComplete: 
   const findings = [...Map.groupBy(faults, ({ fault }) => fault[1]).values()].flatMap((all) =>
     all.slice(0, 1).map(({ fault: [result, message, text] }): HealthFinding => {
       const nodes = listNodes(all)
-      return { kind: "api-address", result, message: `${formatList(nodes)}: ${message}`, nodes, fix: [{ text }] }
+      return {
+        kind: "api-address",
+        result,
+        message: `${formatList(nodes)}: ${message}`,
+        nodes,
+        services: [apiKey],
+        fix: [{ text }],
+      }
     }),
   )
 

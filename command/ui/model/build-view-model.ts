@@ -43,6 +43,7 @@ import { selectorsAllow } from "../../../config/selector.ts"
 import { getSourceText } from "../../../config/peer-sources.ts"
 import { type KindLister, type Pod, type Service, findCondition, indexByKind } from "../../../kubernetes/objects.ts"
 import { getName, getNamespace } from "../../../kubernetes/client/connection/metadata.ts"
+import { buildApiModel } from "./api-address.ts"
 
 export interface ViewModelOptions {
   readonly cluster: string
@@ -159,12 +160,13 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const routers = buildRouterModels(parsedObjects)
   const parts = { nodes, services, routers, sessions, ...(sessionsUnknown && { sessionsUnknown }) }
   const findings = options.isListing === true ? [] : getFindings(objects, listKind, parts, options)
+  const api = isInScope ? undefined : buildApiModel(options.health?.polled?.statuses ?? [], options.records)
   return {
     cluster,
     atMs,
     ...parts,
     nodes: markFaults(nodes, findings),
-    services: markServiceFaults(services, findings),
+    services: markServiceFaults(api && !options.isListing ? [api, ...services] : services, findings),
     ...findOtherClasses(listKind("Service"), options.loadBalancerClass),
     pools: getPoolModels(
       objects,

@@ -206,9 +206,9 @@ function listServiceColumns(client: ScreenContent["client"], position: string, a
       minWidth: 10,
       hasNames: true,
       isOptional: client !== undefined,
-      cell: ({ key }) => key.split("/")[0],
+      cell: ({ key }) => key.split("/").at(-2) ?? "-",
     },
-    { title: `NAME${position}`, minWidth: 22, hasNames: true, cell: ({ key }) => key.split("/")[1] },
+    { title: `NAME${position}`, minWidth: 22, hasNames: true, cell: ({ key }) => key.split("/").at(-1) },
     { title: "ADDRESS", cell: (_, ip) => ip },
     {
       title: "VIA",

@@ -168,6 +168,7 @@ export const speakerStatus = {
   },
   "apiAddress?": {
     ip: "string",
+    ports: ["number"],
     announced: "boolean",
     offer: oneOf("ready", "doubtful", "none"),
     server: oneOf("ready", "unready", "stopped", "absent"),

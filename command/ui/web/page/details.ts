@@ -55,6 +55,8 @@ export function ServiceDetailsPanel({
   staleNote,
 }: DetailsProps) {
   const isStale = staleNote !== undefined
+  // The API server's address has no namespace, and its findings are all that there is to diagnose.
+  const isService = service.includes("/")
   const state = JSON.stringify([serviceModel, model?.health.headline])
   return html`
     <aside class=${isStale ? "details stale" : "details"} aria-label=${`Service ${service}`}>
@@ -64,7 +66,7 @@ export function ServiceDetailsPanel({
       ${isStale && html`<p class="warning">${staleNote}</p>`}
       ${model && !serviceModel && html`<p class="muted">${describeAbsence(model, service)}</p>`}
       ${serviceModel?.fault && html`<${Fault} ...${serviceModel.fault} />`}
-      ${serviceModel && !isStale && html`<${DiagnosisPanel} ...${{ service, state }} fault=${serviceModel.fault} />`}
+      ${serviceModel && !isStale && isService && html`<${DiagnosisPanel} ...${{ service, state }} fault=${serviceModel.fault} />`}
       ${serviceModel && html`<${ServiceSummary} serviceModel=${serviceModel} next=${explanation?.order.slice((serviceModel.parts?.[0] ?? serviceModel).layer2.length)} />`}
       ${explanation && html`<${ExplanationPanel} explanation=${explanation} />`}
       <${ServiceEvents} service=${service} />

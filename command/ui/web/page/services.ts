@@ -145,7 +145,7 @@ function Row({
   isSelected,
 }: RowProps) {
   const by = [...layer2, ...(bgp.length > 0 ? [`BGP from ${formatCount(bgp.length, "node")}`] : [])].join(", ")
-  const [namespace, name] = key.split("/")
+  const [name, namespace = "–"] = key.split("/").reverse()
   const severity = problem !== undefined ? "bad" : (fault?.severity ?? (by === "" ? "plain" : "good"))
   const age = createdMs === undefined ? "–" : /^\d+\D/.exec(formatElapsed(Date.now() - createdMs))?.[0]
   return html`

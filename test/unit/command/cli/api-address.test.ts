@@ -4,6 +4,7 @@ import type { SpeakerStatus } from "../../../../actors/announcer/messages.ts"
 import { checkApiAddress as checkRunning, describeApiAddress } from "../../../../command/admin/health/api-address.ts"
 import { type ApiCheckInput, checkApiAddress } from "../../../../command/cli/check/api-address.ts"
 import { ip } from "../../../support/announcer/objects.ts"
+import { buildApiModel } from "../../../../command/ui/model/api-address.ts"
 
 const address = ip("192.0.2.100")
 const certificate = (fingerprint256: string, ...names: string[]) =>
@@ -57,7 +58,15 @@ test("check finds who else has the address", (t) => {
 const status = (name: string, more = {}) =>
   ({
     node: name,
-    apiAddress: { ip: address, announced: false, offer: "ready", server: "ready", certified: true, ...more },
+    apiAddress: {
+      ip: address,
+      ports: [6443],
+      announced: false,
+      offer: "ready",
+      server: "ready",
+      certified: true,
+      ...more,
+    },
   }) as SpeakerStatus
 const worker = status("w", { offer: "none", server: "absent", certified: undefined })
 
@@ -80,4 +89,18 @@ test("status names each fault once, and misses an announcer only if all speakers
     "warning b: the API server is not ready",
   ])
   t.is(list(true)[0], "failed no node announces the API server's address 192.0.2.100")
+})
+
+test("the dashboard draws the address on its nodes, and says if it has none", (t) => {
+  const build = (...all: readonly SpeakerStatus[]) => buildApiModel([worker, ...all], undefined)
+  t.like(build(status("a", { announced: true }), status("b")), {
+    addresses: [address],
+    ports: ["6443/TCP"],
+    layer2: ["a"],
+    problem: undefined,
+  })
+  t.is(build(status("a"))?.problem, "not announced by any node")
+  const routed = ["b", "a"].map((name) => status(name, { announced: true, advertisement: "api" }))
+  t.deepEqual(buildApiModel(routed, undefined)?.bgp, ["a", "b"])
+  t.is(buildApiModel([{ node: "a" } as SpeakerStatus], undefined), undefined)
 })
