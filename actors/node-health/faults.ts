@@ -86,7 +86,8 @@ export function checkFaults(inputs: Inputs, snapshot: ConfigSnapshot, { clock, h
       // A Service that changes later must not wait again.
       const key = fault.cause === "no-kube-proxy" ? fault.cause : `${fault.cause} ${fault.scope}`
       // A new speaker must not draw the addresses back, and some signals take it seconds.
-      const foundMs = nowMs - startedMs < settleMs ? Number.NEGATIVE_INFINITY : (own.sinceMs.get(key) ?? nowMs)
+      const isOld = nowMs - startedMs < settleMs || (fault.cause === "no-kube-proxy" && hasNeverHadProxy)
+      const foundMs = isOld ? Number.NEGATIVE_INFINITY : (own.sinceMs.get(key) ?? nowMs)
       sinceMs.set(key, foundMs)
       return nowMs - foundMs < rows[fault.cause].delayMs ? { ...fault, isNew: true } : fault
     })
@@ -113,9 +114,11 @@ function listWithoutProxy({ cache, health, own }: Inputs, others: readonly NodeM
   // After a crash of the announcer, only the last faults tell which Services had changed.
   const known = own.faults.flatMap(({ cause, scope }) => (cause === "no-kube-proxy" ? scope : []))
   const stale = new Set([wholeNode, ...listStaleScopes(cache.records, snapshot, health?.proxyAnsweredMs), ...known])
-  // A worse fault of another node would stop counting if this node listed the same scope.
+  // A worse fault of another node stops counting if this node lists the same scope, unless a third node is free of it.
   const worse = others.flatMap(({ faults = [] }) => faults.filter(({ cause }) => rows[cause].severity === "failing"))
-  return [...stale.difference(new Set(worse.map(({ scope }) => scope)))]
+  const hasFreeNode = (scope: number) =>
+    others.some(({ isProxyUp, faults }) => isProxyUp && faults?.every((one) => one.scope !== scope))
+  return [...stale].filter((scope) => worse.every((one) => one.scope !== scope) || hasFreeNode(scope))
 }
 
 /**

@@ -3,6 +3,7 @@ import test from "ava"
 import { checkStatuses } from "../../../../command/admin/health/speakers.ts"
 import { ok } from "../../../../common/result.ts"
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
+import { decodeArpClaim } from "../../../../protocols/arp/claim.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import type { Environment, SocketApi } from "../../../../supervision/environment.ts"
 import { ip } from "../../../support/announcer/objects.ts"
@@ -190,6 +191,32 @@ for (const address of [web, web6]) {
     t.deepEqual(await listLeaders(it), [first])
   })
 }
+
+test("an address passes a node without kube-proxy and one whose replies are dropped, and stays on the third", async (t) => {
+  const [first = "", second, third] = rank(web)
+  const running = new Set(hosts)
+  const environmentOf = (host: string, environment: Environment): Environment => {
+    const open: Environment["packets"]["open"] = (at, on) => {
+      const opened = environment.packets.open(at, on)
+      if (!opened.ok || host !== second) return opened
+      const send = (frame: Uint8Array) => {
+        const claim = decodeArpClaim(frame)
+        return claim.ok && claim.value.ip === web ? ok(undefined) : opened.value.send(frame)
+      }
+      return ok({ ...opened.value, send })
+    }
+    const filtered = { ...environment, packets: { ...environment.packets, open } }
+    return withKubeProxy(filtered, it.addressOf(host), () => running.has(host))
+  }
+  const it: Cluster = cluster(1, { environmentOf, speakerOf: () => ({ healthChecks: { hasJustBooted: () => false } }) })
+  await it.settled()
+  running.delete(first)
+  await it.sim.runFor(100_000)
+  const endpoints = [{ addresses: [ip("10.244.0.2")], nodeName: first, ready: true }]
+  it.api.putEndpoints({ key: "default/web-0", endpoints })
+  await it.sim.runFor(120_000)
+  t.deepEqual(await listLeaders(it), [third])
+})
 
 test("a dual-stack Service leaves a node whose link is down, even if no node has a link-local address", async (t) => {
   const [first = "", second] = rank(web)
