@@ -56,7 +56,7 @@ export interface PingHead {
   readonly fallback: string | undefined
 }
 
-/** What conntrack knows of a translated connection. */
+/** What conntrack knows of a connection. */
 export interface Flow {
   readonly protocol: PortProtocol | "ICMP"
   /** Where the client has sent it. The port of a ping is 0. */
@@ -74,9 +74,10 @@ export interface NatTables {
   /** Its head is the address of this node's API server, and its entry has the ports that lead there. */
   readonly apiServer: TableApi<string, readonly number[]>
   readonly readCounts: () => NetworkResult<AvoidanceCounts>
-  /** Deletes the conntrack entries of this kind that `isStale` accepts, so that their next packet meets the rules again. */
+  /** Deletes the conntrack entries of this kind that `isStale` accepts, so that their next packet meets the rules again. Only
+   * `untranslated` selects TCP flows without DNAT. */
   readonly forgetFlows: (
-    kind: "unanswered" | "tcp" | "udp" | "ping",
+    kind: "unanswered" | "tcp" | "untranslated" | "udp" | "ping",
     isStale: (flow: Flow) => boolean,
   ) => NetworkResult<void>
 }

@@ -26,6 +26,8 @@ export interface PassLink {
   readonly nodes: readonly string[]
   /** The node address for each MAC of those nodes. A packet that one of them has passed here goes back to it. */
   readonly peers: ReadonlyMap<string, string>
+  /** This node's own addresses. */
+  readonly own: readonly string[]
 }
 
 /** What a table knows of one Service address. */

@@ -1,4 +1,4 @@
-// Selects the conntrack entries of translated flows. The numbers are those of linux/netfilter/nfnetlink_conntrack.h.
+// Selects the conntrack entries of flows. The numbers are those of linux/netfilter/nfnetlink_conntrack.h.
 import { type Flow, type NatTables, portProtocols } from "../common/nat-tables.ts"
 import { entryFields as fields, visitEntries } from "./conntrack.ts"
 import { formatAddress } from "./ip-address.ts"
@@ -23,13 +23,15 @@ export function forgetFlows(
   const protocol = {
     unanswered: undefined,
     tcp: portProtocols.TCP,
+    untranslated: portProtocols.TCP,
     udp: portProtocols.UDP,
     ping: families[family].icmp,
   }[kind]
   const mask = statusFlags.dnat | (kind === "unanswered" ? statusFlags.seenReply : 0)
+  const status = kind === "untranslated" ? 0 : statusFlags.dnat
   // An old kernel ignores these filters, so they are applied again below.
   const filters: Attributes = {
-    [fields.status]: statusFlags.dnat,
+    [fields.status]: status,
     [fields.statusMask]: mask,
     ...(protocol !== undefined && {
       [fields.original]: { 2: { 1: Uint8Array.of(protocol) } },
@@ -40,7 +42,7 @@ export function forgetFlows(
   let entries = 0
   return visitEntries(family, filters, (entry) => {
     if (++entries > maxEntries) return "stop"
-    if (((readNestedAttribute(entry, fields.status)?.[3] ?? 0) & mask) !== statusFlags.dnat) return "keep"
+    if (((readNestedAttribute(entry, fields.status)?.[3] ?? 0) & mask) !== status) return "keep"
     const flow = decodeFlow(family, entry, protocol)
     return flow !== undefined && isStale(flow) ? "delete" : "keep"
   })

@@ -35,6 +35,8 @@ interface State {
   readonly table: NatTable<string, readonly number[]>
   server: ServerState
   facts: ApiFacts | undefined
+  /** The interface that has the address, as it does with kube-vip. */
+  link: string | undefined
 }
 
 /** A node without a server asks only in one of so many rounds. */
@@ -58,7 +60,7 @@ export const apiAddressActor: Actor<ApiAddressConfig, State, Message> = {
     // After a crash, one bad answer must not end the offer.
     const { offer = "none" } = context.read(apiOfferTopic) ?? {}
     const server = offer === "none" ? initialServerState : { ...initialServerState, offer, listens: true }
-    return { config, kernel, table, server, facts: undefined }
+    return { config, kernel, table, server, facts: undefined, link: undefined }
   },
   receive(state, message, context) {
     const before = state.server
@@ -67,6 +69,7 @@ export const apiAddressActor: Actor<ApiAddressConfig, State, Message> = {
     else if (message.kind === "answer") state.server = recordAnswer(before, message.answer, others)
     else {
       state.server = countRound(before, others)
+      checkInterfaces(state, context)
       if (before.listens || before.missed % idleRounds === 0) ask(state.config, context)
     }
     state.config.server.shun(state.server.listens && state.server.offer === "none")
@@ -86,7 +89,18 @@ function ask({ server }: ApiAddressConfig, context: Context): void {
   })
 }
 
-function publishOffer({ config, kernel, table, server, facts }: State, context: Context): void {
+/** When the address leaves an interface, the kernel drops the packets of its connections. Their clients would wait for 45 s. */
+function checkInterfaces(state: State, { environment }: Context): void {
+  const { ip } = state.config.address
+  const all = environment.packets.interfaces("cached")
+  if (!all.ok) return
+  const link = all.value.find(({ addresses }) => addresses.some(({ address }) => address === ip))?.name
+  if (link === undefined && state.link !== undefined)
+    state.kernel.forgetFlows("untranslated", ({ address }) => address === ip)
+  state.link = link
+}
+
+function publishOffer({ config, kernel, table, server, facts, link }: State, context: Context): void {
   // Until both are known, the previous speaker's rules are left alone.
   if (server.offer === undefined || facts === undefined) return
   const { ip } = config.address
@@ -104,6 +118,7 @@ function publishOffer({ config, kernel, table, server, facts }: State, context: 
     kind: "api-offer",
     offer,
     server: !server.listens ? missing : hasFailed(server) ? "unready" : "ready",
+    interface: link,
     certified: server.listens ? config.server.listCertified().includes(ip) : undefined,
     problem: lacksTarget ? "the Node has no InternalIP in the family of the address" : table.failure?.message,
   })

@@ -5,7 +5,6 @@ import { findIneligibleReason } from "../../decisions/announcement/fitness.ts"
 import type { Others } from "../../decisions/api-address/offer.ts"
 import { type ApiInputs, compileRoutes, findTarget, selectView } from "../../decisions/api-address/service.ts"
 import { type ApiAddress, apiKey } from "../../decisions/api-address/settings.ts"
-import type { Environment } from "../../supervision/environment.ts"
 import { isLiveMember } from "../announcer/members.ts"
 import type { AnnouncerState } from "../announcer/state.ts"
 import type { ApiAddressStatus, ApiFacts, ApiOffer } from "./messages.ts"
@@ -62,10 +61,7 @@ function judgeOthers(state: AnnouncerState, address: ApiAddress): Others {
   return able.some(({ nodeMeta }) => nodeMeta?.apiServer?.isReady) ? "ready" : able.length > 0 ? "doubtful" : "none"
 }
 
-export function buildApiStatus(
-  { config, cache, apiOffer }: AnnouncerState,
-  host?: Environment["host"],
-): ApiAddressStatus | undefined {
+export function buildApiStatus({ config, cache, apiOffer }: AnnouncerState): ApiAddressStatus | undefined {
   if (config.apiAddress === undefined || apiOffer === undefined) return undefined
   const { ip, ports, advertisement } = config.apiAddress
   const { kind: _, ...own } = apiOffer
@@ -75,7 +71,6 @@ export function buildApiStatus(
     ports,
     advertisement,
     announced: cache.records.get(apiKey)?.decided[0]?.announcement !== undefined,
-    interface: host?.addresses().find(({ address }) => address === ip)?.device,
     service: cache.byAddress.get(ip).find((key) => key !== apiKey),
   })
 }

@@ -21,6 +21,8 @@ export interface ApiOffer {
   readonly server: "ready" | "unready" | "stopped" | "absent"
   /** Whether the server's certificate names the address. Absent without a server. */
   readonly certified?: boolean
+  /** An interface of this node that has the address. */
+  readonly interface?: string
   /** Why this node cannot lead the address to its server. */
   readonly problem?: string
 }
@@ -32,8 +34,6 @@ export interface ApiAddressStatus extends Omit<ApiOffer, "kind"> {
   readonly announced: boolean
   /** The name of the BGPAdvertisement. Absent for layer 2. */
   readonly advertisement?: string
-  /** An interface of this node that has the address. */
-  readonly interface?: string
   /** A Service that has it too. */
   readonly service?: string
 }

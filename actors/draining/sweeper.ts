@@ -21,13 +21,16 @@ export class Sweeper {
   /** For each Service address, whether this node announces it. */
   readonly #addresses = new Map<string, boolean>()
   #announced = 0
+  /** See `DrainingAddress.isOwn`. */
+  #own: string | undefined
   /** The addresses that this node does not announce, but may still have connections of. */
   #left = new Set<string>()
   #nextMs = 0
   #nextLookMs = 0
 
   /** Undefined removes the address. Only the start finds connections of an address that this speaker has never announced. */
-  set(address: Ip, isAnnounced: boolean | undefined): void {
+  set(address: Ip, isAnnounced: boolean | undefined, isOwn = false): void {
+    if (isOwn) this.#own = address
     const before = this.#addresses.get(address)
     this.#announced += Number(isAnnounced === true) - Number(before === true)
     if (isAnnounced === undefined) this.#addresses.delete(address)
@@ -49,7 +52,8 @@ export class Sweeper {
     const [isClient, open] = [createTest(), new Set<string>()]
     const visit = (source: string, destination: string, state: TrackedState, isTranslated: boolean) => {
       const isLeft = this.#left.has(destination)
-      const isProof = isTranslated && this.seenMs < fromMs && this.#addresses.has(destination)
+      const isProof =
+        isTranslated && this.seenMs < fromMs && this.#addresses.has(destination) && destination !== this.#own
       if (!(isLeft || isProof) || !isClient(source)) return false
       if (isProof) this.seenMs = fromMs
       if (isLeft && state !== "closed") open.add(destination)

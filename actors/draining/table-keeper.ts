@@ -125,11 +125,11 @@ export class TableKeeper {
     const table = this.#table
     table.isUrgent ||= this.#hasNewPeers
     if (!table.isDue(nowMs)) return
-    const { interfaceIndex, interfaceName, peers } = this.#segment
+    const { interfaceIndex, interfaceName, peers, addresses: own } = this.#segment
     const link =
       table.head !== undefined && !this.#hasNewPeers
         ? table.head
-        : { interfaceIndex, interfaceName, nodes: peers.map(({ address }) => address), peers: mapPeerMacs(peers) }
+        : { interfaceIndex, interfaceName, nodes: peers.map(({ address }) => address), peers: mapPeerMacs(peers), own }
     if (this.#hasNewPeers) for (const ip of this.#addresses.keys()) table.changed.add(ip)
     table.write(link, { keys: () => this.#addresses.keys(), get: this.#createPlanner() }, nowMs)
     if (table.failure !== undefined) this.#packets = undefined

@@ -49,7 +49,7 @@ export class Tables {
     const address = this.#addresses.get(ip)
     for (const keeper of this.#keepers[getIpFamily(ip)].values()) keeper.setAddress(ip, address)
     this.#usage.set(ip, address?.approaches ?? [])
-    this.#sweepers[getIpFamily(ip)].set(ip, address && address.approaches.length > 0)
+    this.#sweepers[getIpFamily(ip)].set(ip, address && address.approaches.length > 0, address?.isOwn)
   }
 
   /** `createTest` returns a test of whether a source is a client on an interface. */

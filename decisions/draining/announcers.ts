@@ -6,6 +6,7 @@ import type { ClusterView } from "../announcement/cluster-view.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes } from "../announcement/endpoints.ts"
 import { findServicePool } from "../announcement/service-pool.ts"
 import { type Announcement, listAnnouncedAddresses } from "../announcement/transition.ts"
+import { apiKey } from "../api-address/settings.ts"
 
 /** The nodes that announce an address, and the layer 2 standby that is next in line. `many` if a packet could not visit all. */
 export type Announcers = { readonly active: readonly string[]; readonly standby?: string | undefined } | "many"
@@ -21,6 +22,8 @@ export interface DrainingAddress {
   readonly endpoints: readonly Ip[]
   /** Empty unless this node announces the address. */
   readonly approaches: readonly Approach[]
+  /** True if Troupe's own rule translates it, which proves nothing about the data plane of Services. */
+  readonly isOwn?: true
 }
 
 /** One of the Services that have an address. */
@@ -44,6 +47,7 @@ export function describeAddress(ip: Ip, services: readonly AnnouncedService[], v
       pods.flatMap((pod) => parseIp(pod) ?? []).filter((pod) => getIpFamily(pod) === getIpFamily(ip)),
     ),
     approaches: toCompact(services.flatMap(({ announcement }) => listApproaches(ip, announcement, view))),
+    ...(services[0]?.service.key === apiKey && { isOwn: true }),
   }
 }
 

@@ -99,6 +99,8 @@ export function buildPassRules(
       [...isProbe, nft.decide("goto", "probe")],
       [...isTrial, nft.decide("goto", "probe")],
       [...ttl("<", firstTtl), ...hasLostPod, load(nft.meta("iifname")), nft.isIn("lease"), back],
+      // A node that is the client knows the connection too, as a kubelet's does with the API server's address.
+      [...ttl("<", firstTtl), load(fields.source), nft.isIn("own"), load(nft.meta("iifname")), nft.isIn("lease"), back],
       [hasState("established", "related"), accept],
       [destination, nft.isNotIn("addresses"), accept],
       needsLease,

@@ -63,6 +63,7 @@ function describeTable(family: Family, probePort: number, sender: Sender): Table
       ports: { key: [address, port] },
       endpoints: { key: [address, address] },
       nodes: { key: [port], value: [address] },
+      own: { key: [address] },
       macs: { key: [mac] },
       peers: { key: [mac], value: [address] },
       ...Object.fromEntries(hopMaps.map((map) => [map, { key: [address], value: [address] }])),
@@ -76,7 +77,8 @@ function describeTable(family: Family, probePort: number, sender: Sender): Table
         rules,
         ...(name === base.hook && { base }),
       })),
-    *listHead({ nodes, peers }) {
+    *listHead({ nodes, peers, own }) {
+      for (const one of new Set(own)) yield ["own", [one]]
       for (const [index, node] of nodes.entries()) yield ["nodes", [index + 1], [node]]
       for (const [one, node] of peers) yield* [["macs", [one]] as const, ["peers", [one], [node]] as const]
     },

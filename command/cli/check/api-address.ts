@@ -15,6 +15,7 @@ import { apiGuide } from "../../admin/health/api-address.ts"
 import { requireCollection } from "../../admin/manifests/cluster.ts"
 import { createMigrationFinding as toFinding, type MigrationFinding } from "./finding.ts"
 import { findDaemonContainer, listSpeakerSets } from "./installed.ts"
+import type { ParsedNode } from "../../../config/objects.ts"
 
 /** What a port has shown to this machine. */
 type Reply = X509Certificate | "other" | "silent"
@@ -24,14 +25,18 @@ export interface ApiCheckInput {
   /** Nodes, Services and DaemonSets. */
   readonly objects: readonly ApiObject[]
   readonly namespace: string
-  /** The servers behind the Service `kubernetes`. */
+  /** The servers behind the Service `kubernetes`, and the other nodes of the control plane. */
   readonly servers: readonly { readonly ip: Ip; readonly reply: Reply }[]
   /** The reply at the address itself. */
   readonly reply: Reply
 }
 
 const flag = "--api-server-address="
+const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
 const timeoutMs = 3_000
+
+const hasAddress = ({ internalIPs, externalIPs = [] }: ParsedNode, ip: Ip): boolean =>
+  [...internalIPs, ...externalIPs].includes(ip)
 
 /** Returns the address that the installed speakers announce. */
 export function findInstalledApiIp(objects: readonly ApiObject[], namespace: string): Ip | undefined {
@@ -62,9 +67,14 @@ export async function readApiCheck(
   ])
   const [slice] = indexByKind(listed)("EndpointSlice")
   const port = slice?.ports?.[0]?.port ?? defaultApiPort
-  const ips = asObjectArray(slice?.endpoints).flatMap(
+  const running = asObjectArray(slice?.endpoints).flatMap(
     ({ addresses }) => parseIp(asStringArray(addresses)[0] ?? "") ?? [],
   )
+  // A server that restarts is no endpoint meanwhile.
+  const absent = indexByKind(known.objects)("Node")
+    .map((node) => parseNode(node))
+    .filter((node) => controlPlaneLabel in node.labels && !running.some((ip) => hasAddress(node, ip)))
+  const ips = [...running, ...absent.flatMap(({ internalIPs }) => internalIPs.slice(0, 1))]
   const [reply, servers] = await Promise.all([
     fetchCertificate(known.ip, port),
     Promise.all(ips.map(async (ip) => ({ ip, reply: await fetchCertificate(ip, port) }))),
@@ -86,7 +96,7 @@ export function* checkApiAddress(input: ApiCheckInput): Iterable<MigrationFindin
   if (servers.length === 0) yield toFinding("unknown", "API servers", "The Service kubernetes lists no endpoint.")
 
   for (const server of servers) {
-    const node = nodes.find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].includes(server.ip))
+    const node = nodes.find((one) => hasAddress(one, server.ip))
     const subject = `API server ${node?.name ?? server.ip}`
     if (typeof server.reply === "string")
       yield toFinding(
@@ -111,7 +121,7 @@ export function* checkApiAddress(input: ApiCheckInput): Iterable<MigrationFindin
   }
 
   const subject = `Address ${ip}`
-  const owner = nodes.find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].includes(ip))
+  const owner = nodes.find((one) => hasAddress(one, ip))
   if (owner !== undefined) yield toFinding("first", subject, `Node ${owner.name} has it. Choose an unused one.`)
   for (const service of listKind("Service"))
     if (

@@ -11,6 +11,7 @@ import { describeFindings } from "../../admin/health/text.ts"
 import { readSpeakerStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { getTextWidth, isStructuredOutput, printStructured } from "../output.ts"
+import { formatList } from "../../../diagnosis/text.ts"
 
 type Options = DaemonOptions & { readonly output: OutputFormat }
 
@@ -52,14 +53,12 @@ function show(answers: SpeakerStatuses["answers"], unasked: readonly string[], o
   if (isStructuredOutput(options.output)) printStructured(options.output, { nodes, findings })
   else {
     const width = getTextWidth()
-    const lines = nodes.flatMap(({ node, announced, reasons }) =>
-      wrapText(
-        `${node} ${announced ? "announces it" : "does not announce it"}: ${reasons.join("; ")}`,
-        width,
-        "  ",
-        "    ",
-      ),
-    )
+    // Most reasons are the same on all nodes.
+    const said = nodes.flatMap(({ node, reasons }) => reasons.map((reason) => ({ node, reason })))
+    const lines = [...Map.groupBy(said, ({ reason }) => reason)].flatMap(([reason, all]) => {
+      const by = all.length === nodes.length ? "" : `${formatList(all.map(({ node }) => node))}: `
+      return wrapText(by + reason, width, "  ", "    ")
+    })
     const head = [describeFindings(findings, width, options), describeApiAddress(statuses).join("\n")]
     print([...head, lines.join("\n")].filter(Boolean).join("\n\n"))
   }

@@ -371,7 +371,7 @@ test("the table returns after a reload of the host's firewall", async (t) => {
 
 test("the table of a second installation swallows no probe", async (t) => {
   const module = new URL("../../../io/nftables/pass-table.ts", import.meta.url)
-  const link = `{ interfaceIndex: 2, interfaceName: "eth0", nodes: [], peers: new Map() }`
+  const link = `{ interfaceIndex: 2, interfaceName: "eth0", nodes: [], peers: new Map(), own: [] }`
   const script = `require("${fileURLToPath(module)}").createPassTableApi("other", "ipv4").create(${link}, new Map())`
   await onNode(leader, `${process.execPath} -e '${script}'`)
   await waitForProbe("ip")

@@ -421,3 +421,18 @@ for (const family of ["ipv4", "ipv6"] as const)
     await sh(`nft delete table inet host; nft flush set ${it.ip} troupe_api lease`)
     t.is(await ask("TCP", briefMs, 8080), "lost", "the lease has ended")
   })
+
+for (const family of ["ipv4", "ipv6"] as const)
+  test(`${family}: a connection from the time when an interface had the API server's address is reset once it is forgotten`, async (t) => {
+    const { first, second, send, sh, wire, host } = await setUp(t, family)
+    await wire.onClient("ip", "route", "add", second, "via", host)
+    await send({ table: "apiServer", call: "create", head: first, entries: { [second]: [9] } })
+    const talk = `const socket = require("net").connect(8080, "${second}").on("error", ({ code }) => { console.log(code); process.exit() })
+      setInterval(() => socket.write("?"), 50); setTimeout(process.exit, 20_000)`
+    const ended = wire.onClient(process.execPath, "--eval", talk)
+    await eventually(t, async (t) => t.is(await send({ read: "connections" }), 1))
+    await send({ table: "apiServer", call: "update", head: first, entries: { [second]: [8080] } })
+    await sh(`ip route add ${second} dev pods metric 2000; ip address del ${second} dev lo 2>&1`)
+    await send({ forget: "untranslated", target: second })
+    t.is((await ended).trim(), "ECONNRESET")
+  })

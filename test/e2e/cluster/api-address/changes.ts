@@ -10,7 +10,7 @@ import { killAndWait } from "../../../dev-cluster/process.ts"
 import { runShellOnHost } from "../../../dev-cluster/stacked.ts"
 import { installTroupe, waitForSpeakers } from "../../../dev-cluster/troupe.ts"
 import { createTroupeRunner } from "../client.ts"
-import { faults } from "./faults.ts"
+import { faults, listKubeletPorts, waitForReconnect } from "./faults.ts"
 import { kubeVip, startKubeVip } from "./kube-vip.ts"
 import {
   inSystem,
@@ -40,7 +40,7 @@ function createRunner(cluster: DevCluster) {
 export async function takeOver(cluster: DevCluster): Promise<void> {
   const troupe = createRunner(cluster)
   if (kubeVip) await startKubeVip(cluster, ips.own, "node-1")
-  assert.match(await troupe(2, "check", "--api-server-address=192.0.2.102"), /node-2: Its certificate does not name/)
+  assert.match(await troupe(2, "check", "--api-server-address=192.0.2.102"), /node-\d: Its certificate does not name/)
   assert.match(
     await troupe(2, "check", `--api-server-address=${cluster.layout.router.address}`),
     /Another host answers/,
@@ -55,15 +55,22 @@ export async function takeOver(cluster: DevCluster): Promise<void> {
     await upgrade(cluster, "--wait", `--set=apiServer.address=${ips.own}`)
     await waitForSpeakers(cluster)
     await waitForCalm(cluster)
-    assert.match(await troupe(2, "status"), /node-1: the interface eth0 has the API server's address/)
-    const pids = servers.flatMap((node) => cluster.processes.pid(`${node}-kube-vip`) ?? [])
-    for (const node of servers.toReversed()) await cluster.processes.kill(`${node}-kube-vip`, "SIGTERM")
-    assert.equal(pids.length, kubeVip ? servers.length : 0)
-    await onNode(cluster, "node-1", `ip address del ${ips.own}/32 dev eth0 || ${kubeVip !== undefined}`)
-    await sleep(20_000)
+    await removeOldOwner(cluster)
   })
   assert.equal(await readHolder(cluster), await waitForCalm(cluster))
   assert.match(await troupe(0, "status"), /API server's address 192.0.2.150: announced by node-\d, ready on/)
+}
+
+export async function removeOldOwner(cluster: DevCluster): Promise<void> {
+  const [, owner] =
+    /(node-\d): the interface eth0 has the API server's address/.exec(await createRunner(cluster)(1, "status")) ?? []
+  assert.ok(owner)
+  const ports = await listKubeletPorts(cluster)
+  for (const node of [...servers.filter((one) => one !== owner), owner])
+    await cluster.processes.kill(`${node}-kube-vip`, "SIGTERM")
+  // kube-vip may have deleted it.
+  await onNode(cluster, owner, `ip address del ${ips.own}/32 dev eth0 || ${kubeVip !== undefined}`)
+  await waitForReconnect(cluster, ports)
 }
 
 export async function checkCommands(cluster: DevCluster): Promise<void> {
@@ -81,7 +88,7 @@ export async function checkCommands(cluster: DevCluster): Promise<void> {
   const other = servers.find((one) => one !== node) ?? ""
   const end = await faults.etcd(cluster, other)
   await sleep(5_000)
-  assert.match(await troupe(2, "diagnose", ips.own), new RegExp(`${other}: the API server is not ready`))
+  assert.match(await troupe(1, "diagnose", ips.own), new RegExp(`${other}: the API server is not ready`))
   await end()
 
   for (const value of ["", ips.kubeVip])
@@ -99,7 +106,7 @@ export async function checkDrain(cluster: DevCluster): Promise<void> {
   const args = [
     `--kubeconfig=${cluster.layout.directory}/client.kubeconfig`,
     "get",
-    "--raw=/api/v1/namespaces/default/configmaps?watch=1",
+    "--raw=/api/v1/namespaces/default/configmaps?watch=1&resourceVersion=0",
   ]
   const watch = spawn("ip", ["netns", "exec", cluster.layout.client.namespace, "kubectl", ...args])
   let events = ""

@@ -5,6 +5,7 @@ import type { DevCluster } from "../../../dev-cluster/cluster.ts"
 import { runShellOnHost } from "../../../dev-cluster/stacked.ts"
 import { kubeVip, startKubeVip, stopKubeVip } from "./kube-vip.ts"
 import {
+  getHost,
   ips,
   onNode,
   readHolder,
@@ -112,24 +113,30 @@ export async function checkOtherFaults(cluster: DevCluster): Promise<void> {
   await checkStays(cluster, "etcd has no quorum for 10 s", holder, () => hold(freeze("etcd"), others, 10_000))
 }
 
-/** A kubelet must not stay with a server that answers only its pings. */
-export async function checkReset(cluster: DevCluster): Promise<void> {
-  const node = await waitForCalm(cluster)
-  await useServer(cluster, findOther(node))
-  const listPorts = async () =>
-    new Set(
-      (await onNode(cluster, worker, `ss -Htnp state established dst ${ips.own}`)).match(
-        /(?<=:)\d+(?= .*:6443 .*kubelet)/g,
-      ),
-    )
-  const before = await listPorts()
+export async function listKubeletPorts(cluster: DevCluster): Promise<ReadonlySet<string>> {
+  const sockets = await onNode(cluster, worker, `ss -Htnp state established dst ${ips.own}`)
+  return new Set(sockets.match(/(?<=:)\d+(?= .*:6443 .*kubelet)/g))
+}
+
+/** A kubelet renews its Lease every 10 s, and gives a silent connection up only after 45 s. */
+export async function waitForReconnect(cluster: DevCluster, before: ReadonlySet<string>): Promise<void> {
   assert.ok(before.size > 0)
-  const end = await faults.etcd(cluster, node)
-  // A kubelet renews its Lease every 10 s, and gives a silent connection up only after 45 s.
   await pollUntil("waiting for the worker's kubelet to connect again", 30_000, async () => {
-    const now = await listPorts()
+    const now = await listKubeletPorts(cluster)
     return now.size > 0 && now.isDisjointFrom(before)
   })
+}
+
+/** A kubelet must not stay with a server that answers only its pings. */
+export async function checkReset(cluster: DevCluster): Promise<void> {
+  const before = await listKubeletPorts(cluster)
+  const [port] = before
+  const isServing = async (node: string) =>
+    (await onNode(cluster, node, `ss -Htn dst ${getHost(cluster, worker).address}:${port}`)) !== ""
+  const node = servers[(await Promise.all(servers.map(isServing))).indexOf(true)] ?? ""
+  await useServer(cluster, findOther(node))
+  const end = await faults.etcd(cluster, node)
+  await waitForReconnect(cluster, before)
   await end()
 }
 

@@ -100,7 +100,7 @@ export async function watchAddress(cluster: DevCluster, ip: string): Promise<Wat
 /** Does the work, and fails if any new connection does meanwhile. */
 export async function withoutFailure(cluster: DevCluster, title: string, work: () => Promise<unknown>, ip = ips.own) {
   const watcher = await watchAddress(cluster, ip)
-  await work()
+  await work().catch((error: unknown) => watcher.stop().then(() => Promise.reject(error)))
   const { errors, requests } = await watcher.stop()
   console.log(`${title}: ${errors.length} of ${requests} requests failed`)
   assert.deepEqual(errors, [], title)

@@ -13,7 +13,7 @@ const entries = new Map(
   }),
 )
 const table = createPassTableApi("troupe", "ipv4")
-const link = { interfaceIndex: 1, interfaceName: "lo", nodes: [], peers: new Map<string, string>() }
+const link = { interfaceIndex: 1, interfaceName: "lo", nodes: [], peers: new Map<string, string>(), own: [] }
 table.create(link, new Map())
 
 // This resets the peak.

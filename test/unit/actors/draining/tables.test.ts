@@ -1,7 +1,7 @@
 // The kernel's part is tested in test/e2e/lab/connection-draining.test.ts. These clusters are too large for a lab.
 import test from "ava"
 import type { Probe } from "../../../../actors/draining/table-keeper.ts"
-import { proofMs } from "../../../../actors/draining/sweeper.ts"
+import { proofMs, Sweeper } from "../../../../actors/draining/sweeper.ts"
 import { Tables } from "../../../../actors/draining/tables.ts"
 import { checkDraining, summarizeDraining } from "../../../../command/admin/status/draining.ts"
 import { setOrDelete } from "../../../../common/collections.ts"
@@ -505,4 +505,21 @@ test("a node whose InternalIP is on a tunnel is told that nothing is passed", (t
   const site = createSite(3)
   site.setNodes({}, [{ ...toLink("wg0", 2, "192.0.2.1"), noArp: true }])
   t.like(site.tables.listStatuses(true), [{ interface: "wg0", problem: { rule: "no-peers" } }])
+})
+
+test("a connection to the API server's address proves nothing about the data plane of Services", (t) => {
+  const isProof = (key: string) => {
+    const services = [{ service: { ...service(), key }, ips: [web], endpoints: undefined }]
+    const sweeper = new Sweeper()
+    sweeper.set(web, true, describeAddress(web, services, view()).isOwn)
+    const scan: PassTableApi["scanConnections"] = (visit) => ok(void visit("198.51.100.2", web, "established", true))
+    sweeper.run(
+      scan,
+      () => () => true,
+      true,
+      () => 1,
+    )
+    return sweeper.seenMs === 1
+  }
+  t.deepEqual(["default/web", "api-server"].map(isProof), [true, false])
 })
