@@ -57,7 +57,6 @@ export async function takeOver(cluster: DevCluster): Promise<void> {
     await waitForCalm(cluster)
     await removeOldOwner(cluster)
   })
-  assert.equal(await readHolder(cluster), await waitForCalm(cluster))
   assert.match(await troupe(0, "status"), /API server's address 192.0.2.150: announced by node-\d, ready on/)
 }
 

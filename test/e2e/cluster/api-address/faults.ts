@@ -67,6 +67,8 @@ export async function measureFault(cluster: DevCluster, name: keyof typeof fault
     assert.equal(await readHolder(cluster), node)
 
     const end = await faults[name](cluster, node)
+    // A server repeats its last verdict on etcd for a moment.
+    await sleep(2_000)
     const [own, peer] = await Promise.all(watchers.map((one) => one.waitForAnswer().then(() => one.stop())))
     assert.notEqual(await readHolder(cluster), node)
     if (own) gaps.own.push(own.gapMs)
