@@ -29,6 +29,8 @@ export interface ClusterApi {
    * `clearDesiredState` is called.
    */
   writePoolStatus(status: PoolStatus): void
+  /** Call it when a pool is gone. A later one of its name would get its status, and so seem to be in effect. */
+  forgetPoolStatus(name: string): void
   reportConfiguration(report: ConfigurationReport): void
   /** Lists addresses of other hosts in the ConfigurationState of a node's speaker or, without a node, of the controller. */
   reportOtherHosts(hosts: OtherHosts, nodeName?: string): void

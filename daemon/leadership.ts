@@ -192,6 +192,7 @@ export function restrictToLeader(
     writePoolStatus(status) {
       if (isLeader()) api.writePoolStatus(status)
     },
+    forgetPoolStatus: (name) => api.forgetPoolStatus(name),
     reportOtherHosts(hosts) {
       if (isLeader()) api.reportOtherHosts(hosts)
     },

@@ -95,6 +95,9 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
       case "pool-status":
         state.api.writePoolStatus(message.status)
         break
+      case "pool-removed":
+        state.api.forgetPoolStatus(message.name)
+        break
       case "configuration-report":
         state.api.reportConfiguration({ component: "controller", condition: message.condition })
         break

@@ -118,6 +118,7 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
     recordEvent: (event) => events.record(event),
     recordNodeEvent: (event) => events.recordOnNode(event),
     writePoolStatus: (status) => poolStatuses.write(status),
+    forgetPoolStatus: (name) => poolStatuses.remove(name),
     reportConfiguration: (report) => states.report(report),
     reportOtherHosts: (hosts, nodeName) => states.reportOtherHosts(hosts, nodeName),
     setServiceStatuses: (desired) => statuses[desired.kind].desire(desired),

@@ -167,6 +167,10 @@ export class MemoryClusterApi implements ClusterApi {
     this.poolStatuses.set(status.name, status)
   }
 
+  forgetPoolStatus(name: string): void {
+    this.poolStatuses.delete(name)
+  }
+
   /** By `controller`, `speaker-<node>`, or `frr-<node>`. */
   reportConfiguration(report: ConfigurationReport): void {
     const { component, nodeName, source = component } = report

@@ -46,6 +46,9 @@ export function createPoolStatusWriter(cluster: ApiClient, namespace: string, lo
       setLruEntry(desiredByPool, status.name, status, maxPools)
       reconciler.enqueue(status.name)
     },
+    remove(name: string): void {
+      desiredByPool.delete(name)
+    },
     /**
      * Queues a status update for an IPAddressPool if a watch event shows a status other than the desired one. Small differences
      * in address counts above 2⁵³ go unnoticed, because such numbers are rounded when the event is parsed.

@@ -240,3 +240,14 @@ test("the history has the end of a Service that was deleted while no controller 
   const entries = history.recorded().map((entry) => ({ ...entry, by: "it", component: "controller" }) as const)
   t.deepEqual([...(reconstructState(entries, Infinity).addresses.get(ip)?.services ?? [])], ["ns/heir"])
 })
+
+test("a deleted pool leaves no status for a later one of its name, which the controller may ignore", async (t) => {
+  const { api, pools, advance } = await start(t, { ...small, q: ["10.0.1.0/30"] })
+  await advance(5_000)
+  t.true(api.poolStatuses.has("q"))
+  for (const next of [small, { ...small, q: small.p }]) {
+    pools(next)
+    await advance(5_000)
+  }
+  t.deepEqual([...api.poolStatuses.keys()], ["p"])
+})
