@@ -51,6 +51,8 @@ export class AddressChecker {
   readonly #displaced = new Set<string>()
   /** The addresses of deleted Services that the records have had as held, while no living Service showed the records to be its own. */
   readonly awaitable = new Set<string>()
+  /** Such addresses of a Service that is not deleted yet, and has shown none since. It looks like a restored one. */
+  readonly #unproven = new Map<ServiceKey, readonly string[]>()
   /** Each address that a Service has shown, with its key and request. */
   readonly #shown = new Set<string>()
   readonly #requested = new Set<string>()
@@ -68,7 +70,7 @@ export class AddressChecker {
     const before = this.#services.get(key)
     if (service === undefined) this.#services.delete(key)
     else this.#services.set(key, service)
-    if (service === undefined) this.#readAwaitable()
+    this.#readAwaitable()
     if (service?.loadBalancerIP !== undefined) this.#requested.add(service.loadBalancerIP)
     for (const address of listAddresses(before))
       if (before && !listAddresses(service).includes(address)) this.#onLost(address, before, service)
@@ -116,9 +118,13 @@ export class AddressChecker {
       ([, one]) => one.releasedAtMs === undefined,
     )
     const isShown = (key: ServiceKey, address: string) => listAddresses(this.#services.get(key)).includes(address)
-    if (held.some(([key, { addresses }]) => addresses.some((address) => isShown(key, address)))) return
-    for (const [key, { addresses }] of held)
-      if (!this.#services.has(key)) for (const address of addresses) this.awaitable.add(address)
+    if (!held.some(([key, { addresses }]) => addresses.some((address) => isShown(key, address))))
+      for (const [key, { addresses }] of held) this.#unproven.set(key, addresses)
+    for (const [key, addresses] of this.#unproven) {
+      const service = this.#services.get(key)
+      if (service === undefined) for (const address of addresses) this.awaitable.add(address)
+      if (service === undefined || service.ingress.length > 0) this.#unproven.delete(key)
+    }
   }
 
   #onAssigned(address: string, service: ParsedService): void {
