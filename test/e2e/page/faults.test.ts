@@ -259,14 +259,20 @@ test("while the API server hangs, the page says since when, and gives no verdict
 
 test("an address that keeps being withdrawn is unstable on the page too", async (t) => {
   await go("#/map")
-  for (let times = 0; times < 6; times++) {
+  // The page asks every ten seconds, and a short series is over by then.
+  const answered = new AbortController()
+  const asked = Promise.all([
+    page.locator(".problems").getByText("is unstable").waitFor(),
+    pollUntil("waiting for the command's verdict", 60_000, async () => (await run("status")).includes("is unstable")),
+  ]).finally(() => answered.abort())
+  const passed = t.notThrowsAsync(asked)
+  while (!answered.signal.aborted) {
     await setEndpoints([])
     await page.locator(`[data-ip="${ip}"]`).waitFor({ state: "detached" })
     await setEndpoints(layout.nodes)
     await page.locator(`[data-ip="${ip}"]`).waitFor()
   }
-  t.regex(await run("status"), /is unstable/)
-  await page.locator(".problems").getByText("is unstable").waitFor()
+  await passed
 })
 
 test("a session's details follow it, and its problem names the BGPPeer's port", async (t) => {
