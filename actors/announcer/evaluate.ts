@@ -35,6 +35,7 @@ import { type DecisionResult, serviceAnnouncerActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 import { collectApiInputs, isUnconfigured } from "../api-address/inputs.ts"
+import { admitDrained } from "../../decisions/api-address/service.ts"
 import { apiKey } from "../../decisions/api-address/settings.ts"
 
 /** Collects the nodes, speakers and configuration that announcement decisions use. Undefined while one is unknown. */
@@ -76,7 +77,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   })
   const { resources } = configuration
   const clusterWide = resources && isDeparting(view, config.nodeName) && compileClusterWide(resources)
-  return clusterWide ? { ...view, clusterWide } : view
+  return admitDrained(clusterWide ? { ...view, clusterWide } : view)
 }
 
 const emptySnapshot: ConfigSnapshot = { pools: new Map(), peers: [] }

@@ -1,11 +1,9 @@
 // What the announcer derives for the API server's address from its own state.
 import { hashName, type NodeMeta } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { findIneligibleReason } from "../../decisions/announcement/fitness.ts"
 import type { Others } from "../../decisions/api-address/offer.ts"
-import { type ApiInputs, compileRoutes, findTarget, selectView } from "../../decisions/api-address/service.ts"
+import { type ApiInputs, canAnnounce, compileRoutes, findTarget } from "../../decisions/api-address/service.ts"
 import { type ApiAddress, apiKey } from "../../decisions/api-address/settings.ts"
-import { isLiveMember } from "../announcer/members.ts"
 import type { AnnouncerState } from "../announcer/state.ts"
 import type { ApiAddressStatus, ApiFacts, ApiOffer } from "./messages.ts"
 
@@ -49,15 +47,9 @@ export function collectApiFacts(state: AnnouncerState, address: ApiAddress): Api
 }
 
 function judgeOthers(state: AnnouncerState, address: ApiAddress): Others {
-  if (state.view === undefined || state.view.speakers === "unknown") return "unknown"
-  const view = selectView(apiKey, state.view)
-  const routes = state.view.api?.routes
-  const able = listOffers(state, address).filter(
-    (one) =>
-      isLiveMember(one) &&
-      findIneligibleReason(view, one.name) === undefined &&
-      (routes?.some(({ nodes }) => nodes.has(one.name) && !view.nodesWithoutPeer?.has(one.name)) ?? true),
-  )
+  const { view } = state
+  if (view === undefined || view.speakers === "unknown") return "unknown"
+  const able = listOffers(state, address).filter(({ name }) => canAnnounce(view, name))
   return able.some(({ nodeMeta }) => nodeMeta?.apiServer?.isReady) ? "ready" : able.length > 0 ? "doubtful" : "none"
 }
 

@@ -155,9 +155,14 @@ export interface Signs {
   readonly leaving?: boolean
   /** Set only for the API server's address: the nodes that offer their own server (`decisions/api-address/`). */
   readonly apiServers?: ReadonlySet<string>
+  /** See `ApiInputs.ignoresDrains`. */
+  readonly ignoresDrains?: true
 }
 
-type BarsView = Pick<Signs, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving" | "apiServers">
+type BarsView = Pick<
+  Signs,
+  "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving" | "apiServers" | "ignoresDrains"
+>
 
 /** Returns the first reason why a node announces nothing. A missing Node object is none. */
 export function findIneligibleReason(view: BarsView, name: string): IneligibleReason | undefined {
@@ -165,8 +170,9 @@ export function findIneligibleReason(view: BarsView, name: string): IneligibleRe
   if (node?.networkUnavailable === true) return "network-unavailable"
   if (view.apiServers?.has(name) === false) return "no-api-server"
   if (!view.ignoreExcludeLoadBalancer && node && Object.hasOwn(node.labels, excludeLabel)) return "exclude-label"
-  if (isTainted(node, [outOfServiceTaint])) return "out-of-service"
+  if (!view.ignoresDrains && isTainted(node, [outOfServiceTaint])) return "out-of-service"
   if (view.leaving === true && name === view.nodeName) return "leaving"
+  if (view.ignoresDrains) return undefined
   if (isTainted(node, [drainTaint])) return "drain-taint"
   return view.drained?.has(name) === true ? "drain-command" : undefined
 }

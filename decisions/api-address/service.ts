@@ -7,6 +7,7 @@ import type { BGPAdvertisement, L2Advertisement, Pool } from "../../config/snaps
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { getAddressBits, toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { ClusterView } from "../announcement/cluster-view.ts"
+import { findIneligibleReason } from "../announcement/fitness.ts"
 import { type ApiAddress, apiKey } from "./settings.ts"
 
 /** What only the API server's address needs of the cluster. */
@@ -18,6 +19,8 @@ export interface ApiInputs {
   readonly servers: ReadonlySet<string>
   /** The nodes that call themselves drained only because they have no configuration. */
   readonly unconfigured: ReadonlySet<string>
+  /** Set while only drained nodes could announce it. A drain is undone through this address. */
+  readonly ignoresDrains?: true
 }
 
 export const toApiService = ({ ip, ports }: ApiAddress, loadBalancerClass: string | undefined): ParsedService =>
@@ -83,6 +86,7 @@ const toApiView = memoize((view: ClusterView): ClusterView => {
     ...view,
     api: undefined,
     apiServers: api.servers,
+    ignoresDrains: api.ignoresDrains,
     snapshot: { ...snapshot, pools: new Map([[apiKey, pool]]) },
     clusterWide: undefined,
     nodes: new Map(nodes.entries().map(([name, node]) => [name, { ...node, networkUnavailable: false }])),
@@ -95,6 +99,27 @@ const toApiView = memoize((view: ClusterView): ClusterView => {
 
 /** Returns the view by which the Service with this key is decided. */
 export const selectView = (key: string, view: ClusterView): ClusterView => (key === apiKey ? toApiView(view) : view)
+
+/** Returns true if the node's speaker lives, and could announce the address. */
+export function canAnnounce(view: ClusterView, node: string): boolean {
+  const { api, speakers, nodeName, nodesWithoutPeer } = view
+  return (
+    (node === nodeName || (typeof speakers !== "string" && speakers.has(node))) &&
+    findIneligibleReason(toApiView(view), node) === undefined &&
+    (api?.routes?.some(({ nodes }) => nodes.has(node) && !nodesWithoutPeer?.has(node)) ?? true)
+  )
+}
+
+/** Sets `ignoresDrains`. That is no part of `toApiView`, or the forecast of a drain would always find a successor. */
+export function admitDrained(view: ClusterView): ClusterView {
+  const { api, speakers } = view
+  if (api === undefined || speakers === "unknown") return view
+  // The others do not know yet that this speaker is stopping, and all must elect alike.
+  const known = { ...view, leaving: false }
+  return api.servers.values().some((node) => canAnnounce(known, node))
+    ? view
+    : { ...view, api: { ...api, ignoresDrains: true } }
+}
 
 /** Lists the pools, with that of the API server's address. */
 export const listAllPools = (view: ClusterView): readonly Pool[] => [

@@ -1,5 +1,5 @@
 import test from "ava"
-import { excludeLabel } from "../../../../decisions/announcement/fitness.ts"
+import { drainTaint, excludeLabel } from "../../../../decisions/announcement/fitness.ts"
 import { poolNamed } from "../../../support/configuration.ts"
 import { cluster, web } from "../../../support/liveness/cluster.ts"
 import { apiIp, ScriptedServer } from "../../../support/own-server.ts"
@@ -121,6 +121,30 @@ test("a drained node is no reason to give the address up, and the last node is n
   of(holder).answer = 500
   t.deepEqual(await follow(8_000), [holder])
 })
+
+test("a drained node has the address while no other can, and gives it back", async (t) => {
+  const { it, of, ask, holder, others } = await start()
+  for (const name of others) it.drain(name, true)
+  await it.sim.runFor(2_000)
+  of(holder).answer = undefined
+  await it.sim.runFor(2_000)
+  t.true(others.includes(await ask()))
+  of(holder).answer = 200
+  await it.sim.runFor(8_000)
+  t.is(await ask(), holder)
+  it.sim.network.kill(holder)
+  await it.sim.runFor(10_000)
+  t.true(others.includes(await ask()))
+  t.deepEqual(await it.client.resolve(web, it.sim), ["delta"])
+})
+
+for (const key of [drainTaint, "node.kubernetes.io/out-of-service"])
+  test(`the taint ${key} on all servers leaves the address, through which it is removed`, async (t) => {
+    const { it, ask, holder } = await start()
+    for (const name of names) it.api.putNode(it.nodeOf(name, { taints: [{ key, effect: "NoExecute" }] }))
+    await it.sim.runFor(5_000)
+    t.is(await ask(), holder)
+  })
 
 test("a standby takes over within the detection time", async (t) => {
   const { it, ask, holder, others } = await start()
