@@ -38,7 +38,7 @@ export const initialServerState: ServerState = { offer: undefined, listens: fals
 
 export function recordAnswer(before: ServerState, answer: Answer, others: Others): ServerState {
   if (answer === "refused") return { ...before, offer: "none", listens: false, missed: failedRounds, ready: 0 }
-  const isReady = answer === "ready" || (answer === "unsure" && before.offer !== "none")
+  const isReady = answer === "ready" || (answer === "unsure" && (before.offer ?? "ready") === "ready")
   if (isReady) return judge({ ...before, offer: before.offer ?? "ready", listens: true, missed: 0 }, others)
   const missed = (before.offer ?? "none") === "none" ? failedRounds : before.missed
   return judge({ ...before, offer: before.offer ?? "none", listens: true, missed, ready: 0 }, others)

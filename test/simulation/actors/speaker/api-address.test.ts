@@ -74,6 +74,15 @@ for (const status of [401, 403, 429])
     t.deepEqual(await follow(10_000), [holder])
   })
 
+test("the answer 429 does not make an unready server draw the address", async (t) => {
+  const { it, of, follow, holder, others } = await start()
+  for (const name of names) of(name).answer = 500
+  await it.sim.runFor(5_000)
+  for (const name of others) of(name).answer = 429
+  t.deepEqual(await follow(6_000), [holder])
+  t.is(of(holder).resets, 0)
+})
+
 test("a fault of two seconds moves nothing", async (t) => {
   const { it, of, follow, holder } = await start()
   of(holder).answer = "late"
