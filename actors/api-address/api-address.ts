@@ -8,6 +8,7 @@ import {
   hasFailed,
   initialServerState,
   recordAnswer,
+  resumeServerState,
   roundMs,
   type ServerState,
   toAnswer,
@@ -57,9 +58,10 @@ export const apiAddressActor: Actor<ApiAddressConfig, State, Message> = {
     context.timers.every("round", roundMs, { kind: "round-due" })
     ask(config, context)
 
-    // After a crash, one bad answer must not end the offer.
-    const { offer = "none" } = context.read(apiOfferTopic) ?? {}
-    const server = offer === "none" ? initialServerState : { ...initialServerState, offer, listens: true }
+    // A crash must neither end the offer at one bad answer, nor clear a failed server.
+    const last = context.read(apiOfferTopic)
+    const listens = last?.server === "ready" || last?.server === "unready"
+    const server = last && listens ? resumeServerState(last.offer, last.server === "unready") : initialServerState
     return { config, kernel, table, server, facts: undefined, link: undefined }
   },
   receive(state, message, context) {

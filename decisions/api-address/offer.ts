@@ -36,6 +36,14 @@ export interface ServerState {
 
 export const initialServerState: ServerState = { offer: undefined, listens: false, missed: 0, ready: 0, othersReady: 0 }
 
+/** Returns the state of a server that listens, from what was last told about it. */
+export const resumeServerState = (offer: Offer, isFailed: boolean): ServerState => ({
+  ...initialServerState,
+  offer,
+  listens: true,
+  missed: isFailed ? failedRounds : offer === "doubtful" ? doubtRounds : 0,
+})
+
 export function recordAnswer(before: ServerState, answer: Answer, others: Others): ServerState {
   if (answer === "refused") return { ...before, offer: "none", listens: false, missed: failedRounds, ready: 0 }
   const isReady = answer === "ready" || (answer === "unsure" && (before.offer ?? "ready") === "ready")

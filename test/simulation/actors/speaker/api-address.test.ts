@@ -209,6 +209,28 @@ for (const path of ["/speaker/api-address", "/speaker/announcer"])
     t.is(of(holder).tables.apiServer.head, it.addressOf(holder))
   })
 
+test("a crash of the actor does not make a failed server look ready", async (t) => {
+  const { it, of, follow, holder, others } = await start()
+  for (const name of names) of(name).answer = 500
+  await it.sim.runFor(5_000)
+  for (const name of others) {
+    t.true(await it.killActor(name, "/speaker/api-address"))
+    t.deepEqual(await follow(1_200), [holder])
+  }
+  t.deepEqual(await follow(3_000), [holder])
+  t.is(of(holder).resets, 0)
+})
+
+test("a crash of the actor does not spare a failed server its proof", async (t) => {
+  const { it, of, ask, follow, holder } = await start()
+  of(holder).answer = 500
+  await it.sim.runFor(5_000)
+  const next = await ask()
+  of(holder).answer = 200
+  t.true(await it.killActor(holder, "/speaker/api-address"))
+  t.deepEqual(await follow(3_000), [next])
+})
+
 test("a restart of the speaker moves nothing, and leaves the rules", async (t) => {
   const { it, of, ask, holder } = await start()
   await it.sim.settle(it.leave(holder, true), { withinMs: 4_000 })
