@@ -71,7 +71,7 @@ export function connectOwnServer(
 
   async function loadCredentials() {
     const credentials = await login.loadCredentials()
-    return isShunned ? credentials : { ...credentials, tls: { ...credentials.tls, nearby: { host, port } } }
+    return { ...credentials, tls: { ...credentials.tls, nearby: { to: { host, port }, isFirst: !isShunned } } }
   }
   async function askOnce(signal: AbortSignal): ReturnType<OwnServer["ask"]> {
     const reply = await client.open({ verb: "get", path: "/readyz", resource: "readyz", signal })

@@ -44,6 +44,6 @@ export interface OwnServer {
   ask(timeoutMs: number): Promise<number | undefined | "late">
   /** The addresses in the certificate with which it has last answered. */
   listCertified(): readonly Ip[]
-  /** While it is shunned, the speaker's own requests go to the cluster IP. */
+  /** While it is shunned, the speaker's own requests try the cluster IP first. */
   shun(isShunned: boolean): void
 }

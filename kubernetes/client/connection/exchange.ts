@@ -10,8 +10,8 @@ export interface ClientTls {
   readonly key?: string | Buffer
   readonly rejectUnauthorized?: boolean
   readonly servername?: string
-  /** No setting of a kubeconfig: where to try first. That server must have the same name in its certificate. */
-  readonly nearby?: { readonly host: string; readonly port: number }
+  /** No setting of a kubeconfig: a second way to the server, which must have the same name in its certificate there. */
+  readonly nearby?: { readonly to: { readonly host: string; readonly port: number }; readonly isFirst: boolean }
 }
 
 /** Returns options for `tls.connect` that reach and trust the servers that Go does, where Node's defaults would not. */

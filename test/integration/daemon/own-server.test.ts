@@ -1,5 +1,6 @@
 import { once } from "node:events"
 import { createSecureServer } from "node:http2"
+import { createServer } from "node:net"
 import type { ExecutionContext } from "ava"
 import { connectOwnServer } from "../../../daemon/api-address.ts"
 import { createApiClient } from "../../../kubernetes/client/connection/api-client.ts"
@@ -30,7 +31,8 @@ async function setUp(t: ExecutionContext, isOwnTrusted = true) {
     const cut = () => state.sessions.splice(0).forEach((session) => session.destroy())
     const close = () => void (server.close(), cut())
     t.teardown(close)
-    return Object.assign(state, { port: (server.address() as { port: number }).port, cut, close })
+    const { port } = server.address() as { port: number }
+    return Object.assign(state, { port, cut, close, listen: () => server.listen(port, host) })
   }
   const [usual, own] = [await serve("usual", clusterIp, true), await serve("own", nodeIp, isOwnTrusted)]
   const base = {
@@ -56,6 +58,23 @@ test("a speaker uses its node's server without the cluster IP, and the cluster I
   server.shun(false)
   own.close()
   t.like(await request(), { value: "usual" })
+})
+
+test("a shunned server is still used while the cluster IP does not work", async (t) => {
+  const { usual, server, request } = await setUp(t)
+  usual.close()
+  server.shun(true)
+  t.like(await request(), { value: "own" })
+})
+
+test("a request that waits for a silent cluster IP finds the node's server once that listens", async (t) => {
+  const { usual, own, request } = await setUp(t)
+  for (const one of [usual, own]) one.close()
+  const silent = createServer((socket) => socket.on("error", () => undefined).resume())
+  t.teardown(() => void silent.close())
+  await once(silent.listen(usual.port, clusterIp), "listening")
+  silent.once("connection", own.listen)
+  t.like(await request(), { value: "own" })
 })
 
 test("the question tells a status, silence and a refusal apart, and outlasts the end of a connection", async (t) => {
