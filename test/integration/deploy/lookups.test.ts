@@ -119,6 +119,30 @@ test("the chart refuses to replace a real image of Troupe by the placeholder, bu
     t.true((await notes(withAddress, { apiServer })).ok)
 })
 
+test("the chart does not hand a running API server's address to a missing BGPAdvertisement", async (t) => {
+  const annotations = { "meta.helm.sh/release-name": "metallb", "meta.helm.sh/release-namespace": namespace }
+  const metadata = {
+    name: "metallb-speaker",
+    namespace,
+    annotations,
+    labels: { "app.kubernetes.io/managed-by": "Helm" },
+  }
+  const containers = [{ name: "speaker", image: "troupe", args: ["--api-server-address=192.0.2.100"] }]
+  const seeds = [
+    { apiVersion: "apps/v1", kind: "DaemonSet", metadata, spec: { template: { spec: { containers } } } },
+    { apiVersion: "metallb.io/v1beta1", kind: "BGPAdvertisement", metadata: { name: "api", namespace }, spec: {} },
+  ]
+  const server = await cluster(t, seeds, crds)
+  const upgrade = (bgpAdvertisement: string) =>
+    notes(server, {
+      crds: { enabled: false },
+      speaker: { image: { repository: "registry.example/troupe" } },
+      apiServer: { address: "192.0.2.100", bgpAdvertisement },
+    })
+  t.regex((await upgrade("ap")).text, /has no BGPAdvertisement ap\b/)
+  t.like(await upgrade("api"), { ok: true })
+})
+
 test("the chart does not replace a parent chart that has pools", async (t) => {
   const annotations = { "meta.helm.sh/release-name": "metallb", "meta.helm.sh/release-namespace": namespace }
   const metadata = { name: "parent", namespace, annotations }

@@ -28,11 +28,19 @@
 {{- /* Kubelets and kubeconfigs may point at the address. */}}
 {{- $running := lookup "apps/v1" "DaemonSet" .Release.Namespace (printf "%s-speaker" (include "troupe.fullName" .)) }}
 {{- range dig "spec" "template" "spec" "containers" list ($running | default dict) }}
-{{- range .args }}
+{{- $args := .args }}
+{{- range $args }}
 {{- $address := trimPrefix "--api-server-address=" . }}
 {{- $kept := list $.Values.apiServer.address $.Values.apiServer.giveUp }}
 {{- if and (ne $address .) (not (has $address $kept)) (not (has . ($.Values.speaker.extraArgs | default list))) }}
 {{- fail (printf "apiServer.address: this upgrade would end the API server's address %s, and cut off all who use it. Keep it with --set apiServer.address=%s. If nothing uses it any more, add --set apiServer.giveUp=%s." $address $address $address) }}
+{{- end }}
+{{- $name := $.Values.apiServer.bgpAdvertisement }}
+{{- $isNew := not (has (printf "--api-server-advertisement=%s" $name) $args) }}
+{{- if and $name $isNew (ne $address .) (eq $address ($.Values.apiServer.address | default "")) }}
+{{- if not (lookup "metallb.io/v1beta1" "BGPAdvertisement" $.Release.Namespace $name) }}
+{{- fail (printf "apiServer.bgpAdvertisement: the namespace %s has no BGPAdvertisement %s, so this upgrade would end the API server's address %s. Create it first." $.Release.Namespace $name $address) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
