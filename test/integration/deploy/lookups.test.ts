@@ -7,7 +7,7 @@ import type { JsonObject } from "../../../common/json.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { notes } from "./helm.ts"
+import { notes, template } from "./helm.ts"
 import { placeholderImage } from "../../../common/release.ts"
 
 // Tests the chart's cluster lookups and its notes.
@@ -141,6 +141,11 @@ test("the chart does not hand a running API server's address to a missing BGPAdv
     })
   t.regex((await upgrade("ap")).text, /has no BGPAdvertisement ap\b/)
   t.like(await upgrade("api"), { ok: true })
+})
+
+test("an address that is set again cannot stay given up", async (t) => {
+  const { text } = await template({ values: { apiServer: { address: "192.0.2.100", giveUp: "192.0.2.100" } } })
+  t.regex(text.slice(0, 500), /apiServer.giveUp: names the address in use/)
 })
 
 test("the chart does not replace a parent chart that has pools", async (t) => {

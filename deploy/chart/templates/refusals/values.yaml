@@ -41,6 +41,11 @@ and those get the sections that are restored here.
 {{- fail "apiServer.address: needs speaker.enabled=true and speaker.memberlist.enabled=true. The speakers tell each other by gossip whose API server is ready." }}
 {{- end }}
 
+{{- /* Reused values would keep it, and let a later upgrade drop the address unasked. */}}
+{{- if and .Values.apiServer.address (eq .Values.apiServer.address (.Values.apiServer.giveUp | default "")) }}
+{{- fail "apiServer.giveUp: names the address in use. Add --set apiServer.giveUp=null." }}
+{{- end }}
+
 {{- if and .Values.prometheus.podMonitor.enabled .Values.prometheus.serviceMonitor.enabled }}
 {{- fail "prometheus: podMonitor.enabled and serviceMonitor.enabled cannot both be true. Prometheus would count everything twice." }}
 {{- end }}
