@@ -88,7 +88,7 @@ affinity:
 - --address-sources
 {{- end }}
 {{- with $values.apiServer.address }}
-- --api-server-address={{ . }}
+- {{ printf "--api-server-address=%s" . | quote }}
 {{- end }}
 {{- if $values.chaos.enabled }}
 - --debug-kill

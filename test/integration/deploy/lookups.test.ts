@@ -7,7 +7,7 @@ import type { JsonObject } from "../../../common/json.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { notes, template } from "./helm.ts"
+import { notes, render, template } from "./helm.ts"
 import { placeholderImage } from "../../../common/release.ts"
 
 // Tests the chart's cluster lookups and its notes.
@@ -146,6 +146,11 @@ test("the chart does not hand a running API server's address to a missing BGPAdv
 test("an address that is set again cannot stay given up", async (t) => {
   const { text } = await template({ values: { apiServer: { address: "192.0.2.100", giveUp: "192.0.2.100" } } })
   t.regex(text.slice(0, 500), /apiServer.giveUp: names the address in use/)
+})
+
+test("an API server's address that ends in a colon is an argument of both daemons", async (t) => {
+  const manifests = await render({ values: { apiServer: { address: "2001:db8:1::" } } })
+  t.is(JSON.stringify(manifests).split('"--api-server-address=2001:db8:1::"').length - 1, 2)
 })
 
 test("the chart does not replace a parent chart that has pools", async (t) => {
