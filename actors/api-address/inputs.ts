@@ -33,9 +33,11 @@ export function collectApiInputs(state: AnnouncerState): ApiInputs | undefined {
   const { resources } = state.configuration
   if (apiAddress === undefined || resources === undefined) return undefined
   const offers = listOffers(state, apiAddress)
+  const [last, routes] = [state.view?.api?.routes, compileRoutes(apiAddress)(resources)]
   return {
     ip: apiAddress.ip,
-    routes: compileRoutes(apiAddress)(resources),
+    // An invalid advertisement is mended through this address, so the last valid one stays, as it does for a Service.
+    routes: routes?.some(({ isInvalid }) => isInvalid) && last?.some(({ isInvalid }) => !isInvalid) ? last : routes,
     servers: new Set([...offers.map(({ name }) => name), ...(toApiMeta(apiAddress, state.apiOffer) ? [nodeName] : [])]),
     unconfigured: new Set(offers.flatMap(({ name, nodeMeta }) => (nodeMeta?.isUnconfigured ? name : []))),
   }

@@ -1,9 +1,10 @@
 import test from "ava"
 import { drainTaint, excludeLabel } from "../../../../decisions/announcement/fitness.ts"
-import { poolNamed } from "../../../support/configuration.ts"
+import { ip, node } from "../../../support/announcer/objects.ts"
+import { bgpNamed, poolNamed } from "../../../support/configuration.ts"
 import { cluster, web } from "../../../support/liveness/cluster.ts"
 import { apiIp, ScriptedServer } from "../../../support/own-server.ts"
-import { plain, put } from "../../../support/speaker/harness.ts"
+import { plain, put, speaker } from "../../../support/speaker/harness.ts"
 
 const names = ["alpha", "bravo", "charlie"]
 
@@ -242,4 +243,26 @@ test("a restart of the speaker moves nothing, and leaves the rules", async (t) =
   await it.sim.runFor(10_000)
   t.is(await ask(), holder)
   t.deepEqual(it.logged("takeOver"), [])
+})
+
+test("with BGP, the route outlasts an invalid change of its advertisement, and ends with its server", async (t) => {
+  const server = new ScriptedServer()
+  const configure = (spec: Parameters<typeof bgpNamed>[1]) => ({ ...plain, bgpAdvertisements: [bgpNamed("api", spec)] })
+  const it = await speaker({
+    apiAddress: { ...server.config, address: { ...server.config.address, advertisement: "api" } },
+    before(api) {
+      api.putNode(node("charlie", { internalIPs: [ip("10.0.0.3")] }))
+      api.configure(configure({}))
+    },
+  })
+  const isAdvertised = async () => {
+    await it.pass(2_000)
+    return JSON.stringify(it.peers()).includes(`${apiIp}/32`)
+  }
+  await it.members(...names)
+  t.true(await isAdvertised())
+  await it.change((api) => api.configure(configure({ communities: ["unknown"] })))
+  t.true(await isAdvertised())
+  server.answer = undefined
+  t.false(await isAdvertised())
 })
