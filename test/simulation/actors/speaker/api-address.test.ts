@@ -10,14 +10,14 @@ const names = ["alpha", "bravo", "charlie"]
 
 /** Three nodes with a server, and the worker delta. */
 function build(seed = 1) {
-  const servers = new Map([...names, "delta"].map((name) => [name, new ScriptedServer()]))
-  const of = (name) => servers.get(name)
+  const servers = new Map<string, ScriptedServer>()
+  const of = (name: string) => servers.getOrInsertComputed(name, () => new ScriptedServer())
   of("delta").answer = undefined
   const it = cluster(seed, { hosts: 4, speakerOf: (host) => ({ apiAddress: of(host).config }) })
   const ask = async () => (await it.client.resolve(apiIp, it.sim)).join()
   /** Returns each change of who answers. */
-  async function follow(ms) {
-    const seen = []
+  async function follow(ms: number) {
+    const seen: string[] = []
     for (const untilMs = it.sim.nowMs() + ms; it.sim.nowMs() < untilMs; await it.sim.runFor(100)) {
       const now = await ask()
       if (now !== seen.at(-1) && !now.includes(",")) seen.push(now)
@@ -151,7 +151,7 @@ test("a drained node has the address while no other can, and gives it back", asy
 for (const key of [drainTaint, "node.kubernetes.io/out-of-service"])
   test(`the taint ${key} on all servers leaves the address, through which it is removed`, async (t) => {
     const { it, ask, holder } = await start()
-    for (const name of names) it.api.putNode(it.nodeOf(name, { taints: [{ key, effect: "NoExecute" }] }))
+    for (const name of names) it.api.putNode(it.nodeOf(name, { taints: [{ key, value: "", effect: "NoExecute" }] }))
     await it.sim.runFor(5_000)
     t.is(await ask(), holder)
   })
