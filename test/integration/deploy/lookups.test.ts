@@ -7,7 +7,7 @@ import type { JsonObject } from "../../../common/json.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { notes } from "./helm.ts"
+import { notes, render, template } from "./helm.ts"
 import { placeholderImage } from "../../../common/release.ts"
 
 // Tests the chart's cluster lookups and its notes.
@@ -117,6 +117,40 @@ test("the chart refuses to replace a real image of Troupe by the placeholder, bu
     t.regex((await notes(withAddress, { apiServer })).text, /would end the API server's address 192.0.2.100/)
   for (const apiServer of [{ address: "192.0.2.100" }, { giveUp: "192.0.2.100" }])
     t.true((await notes(withAddress, { apiServer })).ok)
+})
+
+test("the chart does not hand a running API server's address to a missing BGPAdvertisement", async (t) => {
+  const annotations = { "meta.helm.sh/release-name": "metallb", "meta.helm.sh/release-namespace": namespace }
+  const metadata = {
+    name: "metallb-speaker",
+    namespace,
+    annotations,
+    labels: { "app.kubernetes.io/managed-by": "Helm" },
+  }
+  const containers = [{ name: "speaker", image: "troupe", args: ["--api-server-address=192.0.2.100"] }]
+  const seeds = [
+    { apiVersion: "apps/v1", kind: "DaemonSet", metadata, spec: { template: { spec: { containers } } } },
+    { apiVersion: "metallb.io/v1beta1", kind: "BGPAdvertisement", metadata: { name: "api", namespace }, spec: {} },
+  ]
+  const server = await cluster(t, seeds, crds)
+  const upgrade = (bgpAdvertisement: string) =>
+    notes(server, {
+      crds: { enabled: false },
+      speaker: { image: { repository: "registry.example/troupe" } },
+      apiServer: { address: "192.0.2.100", bgpAdvertisement },
+    })
+  t.regex((await upgrade("ap")).text, /has no BGPAdvertisement ap\b/)
+  t.like(await upgrade("api"), { ok: true })
+})
+
+test("an address that is set again cannot stay given up", async (t) => {
+  const { text } = await template({ values: { apiServer: { address: "192.0.2.100", giveUp: "192.0.2.100" } } })
+  t.regex(text.slice(0, 500), /apiServer.giveUp: names the address in use/)
+})
+
+test("an API server's address that ends in a colon is an argument of both daemons", async (t) => {
+  const manifests = await render({ values: { apiServer: { address: "2001:db8:1::" } } })
+  t.is(JSON.stringify(manifests).split('"--api-server-address=2001:db8:1::"').length - 1, 2)
 })
 
 test("the chart does not replace a parent chart that has pools", async (t) => {

@@ -1,22 +1,23 @@
 import test from "ava"
-import { excludeLabel } from "../../../../decisions/announcement/fitness.ts"
-import { poolNamed } from "../../../support/configuration.ts"
+import { drainTaint, excludeLabel } from "../../../../decisions/announcement/fitness.ts"
+import { ip, node } from "../../../support/announcer/objects.ts"
+import { bgpNamed, poolNamed } from "../../../support/configuration.ts"
 import { cluster, web } from "../../../support/liveness/cluster.ts"
 import { apiIp, ScriptedServer } from "../../../support/own-server.ts"
-import { plain, put } from "../../../support/speaker/harness.ts"
+import { plain, put, speaker } from "../../../support/speaker/harness.ts"
 
 const names = ["alpha", "bravo", "charlie"]
 
 /** Three nodes with a server, and the worker delta. */
 function build(seed = 1) {
-  const servers = new Map([...names, "delta"].map((name) => [name, new ScriptedServer()]))
-  const of = (name) => servers.get(name)
+  const servers = new Map<string, ScriptedServer>()
+  const of = (name: string) => servers.getOrInsertComputed(name, () => new ScriptedServer())
   of("delta").answer = undefined
   const it = cluster(seed, { hosts: 4, speakerOf: (host) => ({ apiAddress: of(host).config }) })
   const ask = async () => (await it.client.resolve(apiIp, it.sim)).join()
   /** Returns each change of who answers. */
-  async function follow(ms) {
-    const seen = []
+  async function follow(ms: number) {
+    const seen: string[] = []
     for (const untilMs = it.sim.nowMs() + ms; it.sim.nowMs() < untilMs; await it.sim.runFor(100)) {
       const now = await ask()
       if (now !== seen.at(-1) && !now.includes(",")) seen.push(now)
@@ -74,6 +75,15 @@ for (const status of [401, 403, 429])
     t.deepEqual(await follow(10_000), [holder])
   })
 
+test("the answer 429 does not make an unready server draw the address", async (t) => {
+  const { it, of, follow, holder, others } = await start()
+  for (const name of names) of(name).answer = 500
+  await it.sim.runFor(5_000)
+  for (const name of others) of(name).answer = 429
+  t.deepEqual(await follow(6_000), [holder])
+  t.is(of(holder).resets, 0)
+})
+
 test("a fault of two seconds moves nothing", async (t) => {
   const { it, of, follow, holder } = await start()
   of(holder).answer = "late"
@@ -121,6 +131,30 @@ test("a drained node is no reason to give the address up, and the last node is n
   of(holder).answer = 500
   t.deepEqual(await follow(8_000), [holder])
 })
+
+test("a drained node has the address while no other can, and gives it back", async (t) => {
+  const { it, of, ask, holder, others } = await start()
+  for (const name of others) it.drain(name, true)
+  await it.sim.runFor(2_000)
+  of(holder).answer = undefined
+  await it.sim.runFor(2_000)
+  t.true(others.includes(await ask()))
+  of(holder).answer = 200
+  await it.sim.runFor(8_000)
+  t.is(await ask(), holder)
+  it.sim.network.kill(holder)
+  await it.sim.runFor(10_000)
+  t.true(others.includes(await ask()))
+  t.deepEqual(await it.client.resolve(web, it.sim), ["delta"])
+})
+
+for (const key of [drainTaint, "node.kubernetes.io/out-of-service"])
+  test(`the taint ${key} on all servers leaves the address, through which it is removed`, async (t) => {
+    const { it, ask, holder } = await start()
+    for (const name of names) it.api.putNode(it.nodeOf(name, { taints: [{ key, value: "", effect: "NoExecute" }] }))
+    await it.sim.runFor(5_000)
+    t.is(await ask(), holder)
+  })
 
 test("a standby takes over within the detection time", async (t) => {
   const { it, ask, holder, others } = await start()
@@ -176,6 +210,28 @@ for (const path of ["/speaker/api-address", "/speaker/announcer"])
     t.is(of(holder).tables.apiServer.head, it.addressOf(holder))
   })
 
+test("a crash of the actor does not make a failed server look ready", async (t) => {
+  const { it, of, follow, holder, others } = await start()
+  for (const name of names) of(name).answer = 500
+  await it.sim.runFor(5_000)
+  for (const name of others) {
+    t.true(await it.killActor(name, "/speaker/api-address"))
+    t.deepEqual(await follow(1_200), [holder])
+  }
+  t.deepEqual(await follow(3_000), [holder])
+  t.is(of(holder).resets, 0)
+})
+
+test("a crash of the actor does not spare a failed server its proof", async (t) => {
+  const { it, of, ask, follow, holder } = await start()
+  of(holder).answer = 500
+  await it.sim.runFor(5_000)
+  const next = await ask()
+  of(holder).answer = 200
+  t.true(await it.killActor(holder, "/speaker/api-address"))
+  t.deepEqual(await follow(3_000), [next])
+})
+
 test("a restart of the speaker moves nothing, and leaves the rules", async (t) => {
   const { it, of, ask, holder } = await start()
   await it.sim.settle(it.leave(holder, true), { withinMs: 4_000 })
@@ -187,4 +243,26 @@ test("a restart of the speaker moves nothing, and leaves the rules", async (t) =
   await it.sim.runFor(10_000)
   t.is(await ask(), holder)
   t.deepEqual(it.logged("takeOver"), [])
+})
+
+test("with BGP, the route outlasts an invalid change of its advertisement, and ends with its server", async (t) => {
+  const server = new ScriptedServer()
+  const configure = (spec: Parameters<typeof bgpNamed>[1]) => ({ ...plain, bgpAdvertisements: [bgpNamed("api", spec)] })
+  const it = await speaker({
+    apiAddress: { ...server.config, address: { ...server.config.address, advertisement: "api" } },
+    before(api) {
+      api.putNode(node("charlie", { internalIPs: [ip("10.0.0.3")] }))
+      api.configure(configure({}))
+    },
+  })
+  const isAdvertised = async () => {
+    await it.pass(2_000)
+    return JSON.stringify(it.peers()).includes(`${apiIp}/32`)
+  }
+  await it.members(...names)
+  t.true(await isAdvertised())
+  await it.change((api) => api.configure(configure({ communities: ["unknown"] })))
+  t.true(await isAdvertised())
+  server.answer = undefined
+  t.false(await isAdvertised())
 })
