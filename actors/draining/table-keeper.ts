@@ -142,8 +142,7 @@ export class TableKeeper {
     return (address) => {
       const ip = address as Ip
       const known = this.#addresses.get(ip)
-      // Other nodes connect to the host at such an address. Passed to them, their own packets would not come back.
-      if (known === undefined || this.#segment.addresses.includes(ip)) return undefined
+      if (known === undefined) return undefined
       const barred = this.#trials.barred.get(ip)?.peers
       const usable = barred ? new Map([...reachable].filter(([name]) => !barred.has(name))) : reachable
       return { hops: planHops(known.recent, usable, isAll), ports: known.tcpPorts, endpoints: known.endpoints }

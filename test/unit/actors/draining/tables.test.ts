@@ -163,11 +163,11 @@ test("among 100 nodes, the BGP nodes that a roll-out has just left stay hops, ho
   t.deepEqual(site.listHops(), ["n30", "n31", "n29", "n28", "n27", "n26", "n25"])
 })
 
-test("a Service address that the node has itself is left alone, because other nodes connect to the host there", (t) => {
+test("an address that the node has itself is passed too, because kube-vip's node gets packets of the announcer's connections", (t) => {
   const site = startSite(3, layer2("n1", "n2"))
   site.setAnnouncers(ip("192.0.2.1"), layer2("n1", "n2"))
   site.run(100)
-  t.deepEqual([...(site.byName.get(undefined)?.entries.keys() ?? [])], [web])
+  t.deepEqual([...(site.byName.get(undefined)?.entries.keys() ?? [])], [web, "192.0.2.1"])
 })
 
 test("a drain does not wait for connections that the move has reset", (t) => {
