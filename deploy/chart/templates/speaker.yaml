@@ -42,7 +42,7 @@ spec:
         # A drained node still needs its speaker, also after an upgrade.
         - key: troupe.dev/drain
           operator: Exists
-        {{- if $speaker.tolerateMaster }}
+        {{- if or $speaker.tolerateMaster .Values.apiServer.address }}
         - key: node-role.kubernetes.io/master
           operator: Exists
           effect: NoSchedule

@@ -153,6 +153,11 @@ test("an API server's address that ends in a colon is an argument of both daemon
   t.is(JSON.stringify(manifests).split('"--api-server-address=2001:db8:1::"').length - 1, 2)
 })
 
+test("with the API server's address, speakers run on the control plane whatever tolerateMaster says", async (t) => {
+  const values = { apiServer: { address: "192.0.2.100" }, speaker: { tolerateMaster: false } }
+  t.true((await template({ values })).text.includes("key: node-role.kubernetes.io/control-plane"))
+})
+
 test("the chart does not replace a parent chart that has pools", async (t) => {
   const annotations = { "meta.helm.sh/release-name": "metallb", "meta.helm.sh/release-namespace": namespace }
   const metadata = { name: "parent", namespace, annotations }
