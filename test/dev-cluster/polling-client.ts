@@ -56,8 +56,8 @@ export function startPollingClient(
   serviceIp: string,
   /** `sequential` avoids recently used source ports. `ephemeral` lets the kernel choose them, as for an ordinary client. */
   sourcePorts: "sequential" | "ephemeral" = "sequential",
-  /** `readyz` asks an API server. */
-  protocol: "http" | "udp" | "readyz" = "http",
+  /** `api` reads an object from an API server, as an anonymous user. */
+  protocol: "http" | "udp" | "api" = "http",
   /** The source address of the requests. With `x.y.*.*`, each request has another. */
   from = "",
 ): PollingClient {
@@ -130,7 +130,9 @@ function sendRequest(host: string, localPort: number | undefined, localAddress?:
 
 function askServer(host: string, localPort: number | undefined): Promise<AttemptResult> {
   return new Promise((resolve) => {
-    const options = { host, port: 6443, path: "/readyz", localPort, agent: false, rejectUnauthorized: false }
+    // This needs etcd. /readyz would repeat an old verdict on it for some seconds.
+    const path = "/api/v1/namespaces/default"
+    const options = { host, port: 6443, path, localPort, agent: false, rejectUnauthorized: false }
     const sent = https.get({ ...options, signal: AbortSignal.timeout(timeoutMs) }, (response) => {
       response.resume()
       resolve(response.statusCode === 200 ? { answer: "ok" } : { error: `status ${response.statusCode}` })
@@ -151,7 +153,7 @@ function sendQuery(host: string, localPort: number | undefined, localAddress?: s
 }
 
 if (process.send !== undefined && process.argv[1] === fileURLToPath(import.meta.url)) {
-  const senders = { http: sendRequest, udp: sendQuery, readyz: askServer }
+  const senders = { http: sendRequest, udp: sendQuery, api: askServer }
   void sendForever(senders[process.argv[2] as keyof typeof senders], process.argv.slice(3))
   process.on("disconnect", () => process.exit())
 }

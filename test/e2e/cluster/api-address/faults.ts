@@ -67,14 +67,15 @@ export async function measureFault(cluster: DevCluster, name: keyof typeof fault
     assert.equal(await readHolder(cluster), node)
 
     const end = await faults[name](cluster, node)
-    // A server repeats its last verdict on etcd for a moment.
-    await sleep(2_000)
-    const [own, peer] = await Promise.all(watchers.map((one) => one.waitForAnswer().then(() => one.stop())))
-    assert.notEqual(await readHolder(cluster), node)
-    if (own) gaps.own.push(own.gapMs)
-    if (peer) gaps.peer.push(peer.gapMs)
-    await stopKubeVip(cluster, ips.kubeVip)
-    await end()
+    try {
+      const [own, peer] = await Promise.all(watchers.map((one) => one.waitForAnswer().then(() => one.stop())))
+      assert.notEqual(await readHolder(cluster), node)
+      if (own) gaps.own.push(own.gapMs)
+      if (peer) gaps.peer.push(peer.gapMs)
+    } finally {
+      await stopKubeVip(cluster, ips.kubeVip)
+      await end()
+    }
   }
   console.log(`${name}: no answer for ${format(gaps.own)}${kubeVip ? `, with kube-vip for ${format(gaps.peer)}` : ""}`)
   return { ownMs: getMedian(gaps.own), peerMs: getMedian(gaps.peer), detectionMs }

@@ -18,6 +18,8 @@ export async function startSite(nodes: number): Promise<DevCluster> {
   const options = { name: `api${process.pid}`, nodes, stacked: true, apiAddresses: Object.values(ips) }
   const cluster = await startCluster({ ...options, onProgress: console.log })
   await setNeighborTimers(cluster.layout.client, "linux")
+  await cluster.kubectl(["create", "clusterrole", "poller", "--verb=get", "--resource=namespaces"])
+  await cluster.kubectl(["create", "clusterrolebinding", "poller", "--clusterrole=poller", "--user=system:anonymous"])
   return cluster
 }
 
@@ -57,7 +59,7 @@ export async function waitForCalm(cluster: DevCluster, names = servers): Promise
     if (holder !== last.holder) last = { holder, sinceMs: performance.now() }
     return holder !== "" && performance.now() - last.sinceMs > 5_000 && holder
   }
-  return pollUntil("waiting for all servers to be offered", 600_000, check, 1_000)
+  return pollUntil("waiting for all servers to be offered", 180_000, check, 1_000)
 }
 
 export interface Watcher {
@@ -67,9 +69,9 @@ export interface Watcher {
   stop(): Promise<{ readonly gapMs: number; readonly errors: readonly string[]; readonly requests: number }>
 }
 
-/** Opens ten TLS connections a second, each of which asks for /readyz. */
+/** Opens ten TLS connections a second, each of which reads an object. */
 export async function watchAddress(cluster: DevCluster, ip: string): Promise<Watcher> {
-  const client = startPollingClient(cluster.layout.client.namespace, ip, "sequential", "readyz")
+  const client = startPollingClient(cluster.layout.client.namespace, ip, "sequential", "api")
   const getEndMs = ({ atMs, ms = 0 }: HttpPollResult) => atMs + ms
   function waitForAnswer(limitMs = 60_000) {
     const fromMs = performance.now()

@@ -67,7 +67,7 @@ const status = (name: string, more = {}) =>
       certified: true,
       ...more,
     },
-  }) as SpeakerStatus
+  }) as unknown as SpeakerStatus
 const worker = status("w", { offer: "none", server: "absent", certified: undefined })
 
 test("status names the announcing node, and finds nothing on a worker", (t) => {
