@@ -192,6 +192,19 @@ for (const address of [web, web6]) {
   })
 }
 
+test("a speaker that starts without kube-proxy gives its address up after three missed checks", async (t) => {
+  const [first = "", second] = rank(web)
+  const it: Cluster = cluster(1, {
+    environmentOf: (host, environment) => withKubeProxy(environment, it.addressOf(host), () => host !== first),
+    speakerOf: () => ({ healthChecks: { hasJustBooted: () => false } }),
+  })
+  await it.settled()
+  await it.shutDown(first)
+  it.start(first)
+  await it.sim.runFor(25_000)
+  t.deepEqual(await listLeaders(it), [second])
+})
+
 test("an address passes a node without kube-proxy and one whose replies are dropped, and stays on the third", async (t) => {
   const [first = "", second, third] = rank(web)
   const running = new Set(hosts)
