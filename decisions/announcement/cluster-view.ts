@@ -3,7 +3,7 @@ import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { Signs } from "./fitness.ts"
 import type { ElectionMeta } from "./policies.ts"
 import type { RingSupport } from "./ring-rules.ts"
-import type { ApiInputs } from "../api-address/service.ts"
+import type { ApiInputs } from "../api-address/settings.ts"
 
 /** An immutable snapshot of the cluster state from which this speaker decides which Services to announce. */
 export interface ClusterView extends RingSupport, Signs {

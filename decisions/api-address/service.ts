@@ -3,25 +3,12 @@ import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { compileUsable } from "../../config/compile.ts"
 import type { ConfigResources, ParsedNode, ParsedService } from "../../config/objects.ts"
-import type { BGPAdvertisement, L2Advertisement, Pool } from "../../config/snapshot.ts"
+import type { L2Advertisement, Pool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { getAddressBits, toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { ClusterView } from "../announcement/cluster-view.ts"
 import { findIneligibleReason } from "../announcement/fitness.ts"
-import { type ApiAddress, apiKey } from "./settings.ts"
-
-/** What only the API server's address needs of the cluster. */
-export interface ApiInputs {
-  readonly ip: Ip
-  /** Undefined for layer 2. */
-  readonly routes: readonly BGPAdvertisement[] | undefined
-  /** The nodes that offer their own server for it, dead or alive (`offer.ts`). */
-  readonly servers: ReadonlySet<string>
-  /** The nodes that call themselves drained only because they have no configuration. */
-  readonly unconfigured: ReadonlySet<string>
-  /** Set while only drained nodes could announce it. A drain is undone through this address. */
-  readonly ignoresDrains?: true
-}
+import { type ApiAddress, type ApiInputs, apiKey } from "./settings.ts"
 
 export const toApiService = ({ ip, ports }: ApiAddress, loadBalancerClass: string | undefined): ParsedService =>
   omitUndefined({

@@ -15,11 +15,8 @@ export interface ClientTls {
 }
 
 /** Returns options for `tls.connect` that reach and trust the servers that Go does, where Node's defaults would not. */
-export function toTlsOptions({
-  servername,
-  nearby: _,
-  ...options
-}: ClientTls): tls.ConnectionOptions & Partial<TcpSocketConnectOpts> {
+export function toTlsOptions(client: ClientTls): tls.ConnectionOptions & Partial<TcpSocketConnectOpts> {
+  const { servername, nearby: _, ...options } = client
   return {
     ...options,
     // Node stops reading a bundle at a damaged certificate.

@@ -60,7 +60,7 @@ export async function takeOver(cluster: DevCluster): Promise<void> {
   assert.match(await troupe(0, "status"), /API server's address 192.0.2.150: announced by node-\d, ready on/)
 }
 
-export async function removeOldOwner(cluster: DevCluster): Promise<void> {
+async function removeOldOwner(cluster: DevCluster): Promise<void> {
   const [, owner] =
     /(node-\d): the interface eth0 has the API server's address/.exec(await createRunner(cluster)(1, "status")) ?? []
   assert.ok(owner)
