@@ -4,6 +4,7 @@ import { linkPage } from "../../../common/release.ts"
 import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import { formatList } from "../../../diagnosis/text.ts"
 import { apiKey } from "../../../decisions/api-address/settings.ts"
+import { shell } from "../../../common/plain-text.ts"
 
 export const apiGuide = linkPage("docs/guides/api-server.md")
 
@@ -85,7 +86,7 @@ export function checkApiAddress(statuses: readonly SpeakerStatus[], isComplete: 
   for (const [ip, reports] of isComplete ? groups : []) {
     if (reports.some(({ announced }) => announced)) continue
     const message = `no node announces the API server's address ${ip}`
-    const fix = [{ text: "Show each node's reason", run: `troupe explain ${ip}` }]
+    const fix = [{ text: "Show each node's reason", run: shell`troupe explain ${ip}` }]
     findings.unshift({ kind: "api-address", result: "failed", message, fix })
   }
   return findings

@@ -29,7 +29,7 @@ async function start(config: Partial<NatConfig> = {}, links: readonly NetworkInt
     environment: { ...base, packets: { ...base.packets, interfaces }, host },
     log: noLog,
   })
-  const { avoidance, ping, loop } = openMemoryTables()
+  const { avoidance, ping, loop, apiServer } = openMemoryTables()
   const counts = { seen: 1, crowded: 0 }
   const flows: readonly Flow[] = ["10.0.0.1", "10.0.0.3"].map((target) => ({
     protocol: "TCP",
@@ -46,7 +46,7 @@ async function start(config: Partial<NatConfig> = {}, links: readonly NetworkInt
       nodeName: "n1",
       api: { recordNodeEvent: ({ node, reason }) => void events.push(`${reason} ${node}`) },
       openTables: (family) => ({
-        ...(family === "ipv4" ? { avoidance, ping, loop } : openMemoryTables()),
+        ...(family === "ipv4" ? { avoidance, ping, loop, apiServer } : openMemoryTables()),
         readCounts: () => ok(counts),
         forgetFlows: (kind, isStale) =>
           ok(

@@ -18,6 +18,7 @@ test("what the segment's interface does outranks a bridge of Pods, which only fo
   const context = {
     environment: { clock: { wallMs: () => 0 } },
     timers: { set() {} },
+    read: () => undefined,
     publish: (_topic: unknown, _update: unknown, all: typeof read) => void (read = all),
   }
   const record = new AnswerRecord(new ActivityPublisher(context as never, answersTopic))
