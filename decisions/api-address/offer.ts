@@ -48,7 +48,8 @@ export function recordAnswer(before: ServerState, answer: Answer, others: Others
   if (answer === "refused") return { ...before, offer: "none", listens: false, missed: failedRounds, ready: 0 }
   const isReady = answer === "ready" || (answer === "unsure" && (before.offer ?? "ready") === "ready")
   if (isReady) return judge({ ...before, offer: before.offer ?? "ready", listens: true, missed: 0 }, others)
-  const missed = (before.offer ?? "none") === "none" ? failedRounds : before.missed
+  // A server that has lost etcd says so only after two seconds. So one such answer brings it to the edge of doubt.
+  const missed = (before.offer ?? "none") === "none" ? failedRounds : Math.max(before.missed, doubtRounds - 1)
   return judge({ ...before, offer: before.offer ?? "none", listens: true, missed, ready: 0 }, others)
 }
 

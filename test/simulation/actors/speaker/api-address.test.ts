@@ -84,6 +84,20 @@ test("the answer 429 does not make an unready server draw the address", async (t
   t.is(of(holder).resets, 0)
 })
 
+test("a server keeps the address through three answers that it is not ready, and loses it in the round after the fourth", async (t) => {
+  const { it, of, follow, holder } = await start()
+  const server = of(holder)
+  async function refuse(questions: number) {
+    server.answer = 500
+    for (const until = server.questions + questions; server.questions < until;) await it.sim.runFor(50)
+  }
+  await refuse(3)
+  server.answer = 200
+  t.deepEqual(await follow(5_000), [holder])
+  await refuse(5)
+  t.is(server.resets, 1)
+})
+
 test("a fault of two seconds moves nothing", async (t) => {
   const { it, of, follow, holder } = await start()
   of(holder).answer = "late"
@@ -98,7 +112,7 @@ test("the address stays while no server is ready, although its own is the first 
     const { of, follow, holder, others } = await start(seed)
     const seen = []
     for (const [hosts, answer, ms] of [
-      [[holder], 500, 500],
+      [[holder], 500, 1_000],
       [others, 500, 8_000],
       [others, 200, 1_000],
       [[holder], 200, 8_000],
